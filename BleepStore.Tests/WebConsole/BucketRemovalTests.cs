@@ -13,7 +13,7 @@ public sealed class BucketRemovalTests(ConsoleFixture bed) : ConsoleTest(bed)
     {
         var name = Bucket + "-new";
         await SignInAsync("#/buckets/new");
-        await Page.GetByLabel("Name").FillAsync(name);
+        await Page.GetByLabel("Name", new() { Exact = true }).FillAsync(name);
         await Page.GetByLabel("Enable Object Lock").CheckAsync();
         await Page.GetByText("More", new() { Exact = true }).ClickAsync();
         await Page.GetByLabel("Encryption").SelectOptionAsync("Server-managed key (SSE-S3)");

@@ -64,8 +64,9 @@ public sealed class EverydayTaskTests(ConsoleFixture fixture) : ConsoleTest(fixt
     {
         var bucket = Bucket + "-app";
         await SignInAsync("#/buckets/new");
-        await Page.GetByLabel("Name").FillAsync(bucket);
+        await Page.GetByLabel("Name", new() { Exact = true }).FillAsync(bucket);
         await Page.GetByLabel("Key for an application").SelectOptionAsync("write");
+        await Page.GetByLabel("Key name").FillAsync(bucket + "-uploader");
         await Page.GetByLabel("Limit to folder").FillAsync("uploads");
         await Page.GetByLabel("Expires after (days)").FillAsync("30");
         await CheckPageAsync("new-bucket");
@@ -74,6 +75,7 @@ public sealed class EverydayTaskTests(ConsoleFixture fixture) : ConsoleTest(fixt
         using var app = new AmazonS3Client(
             await ValueAsync("Access key"), await ValueAsync("Secret key"), new AmazonS3Config { ServiceURL = await ValueAsync("Endpoint"), ForcePathStyle = true, AuthenticationRegion = await ValueAsync("Region") });
         (await ValueAsync("Code")).ShouldContain($"s3://{bucket}/uploads/");
+        await Dialog.GetByText($"The user {bucket}-uploader can").WaitForAsync();
         await CheckPageAsync("new-key");
         await app.PutBucketAsync(new PutBucketRequest { BucketName = bucket, CannedACL = S3CannedACL.Private }, Cancelled);
         var upload = await app.InitiateMultipartUploadAsync(bucket, "uploads/a", Cancelled);
@@ -100,11 +102,23 @@ public sealed class EverydayTaskTests(ConsoleFixture fixture) : ConsoleTest(fixt
         await Button("Make public").ClickAsync();
         await Page.GetByText("is now public").WaitForAsync();
         (await StatusAsync("open"), await StatusAsync("../ab/closed")).ShouldBe((HttpStatusCode.OK, HttpStatusCode.Forbidden));
+        await Page.GetByRole(AriaRole.Link, new() { Name = "a*" }).ClickAsync();
+        await Row("open").GetByText("Public").WaitForAsync();
+        await Page.GoBackAsync();
 
         await ChooseAsync("a*", "Public access…");
         await Button("Remove public access").ClickAsync();
         await Page.GetByText("Public access to a*/ removed").WaitForAsync();
         (await StatusAsync("open")).ShouldBe(HttpStatusCode.Forbidden);
+
+        await ChooseAsync("a*", "Public access…");
+        foreach (var restricts in (bool[])[false, true])
+        {
+            var block = new PublicAccessBlockConfiguration { BlockPublicPolicy = !restricts, RestrictPublicBuckets = restricts };
+            await S3.PutPublicAccessBlockAsync(new() { BucketName = Bucket, PublicAccessBlockConfiguration = block }, Cancelled);
+            await Button("Make public").ClickAsync();
+            await Dialog.GetByText(restricts ? "RestrictPublicBuckets" : "BlockPublicPolicy").WaitForAsync();
+        }
 
         async Task<HttpStatusCode> StatusAsync(string key)
         {

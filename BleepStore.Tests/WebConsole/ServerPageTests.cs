@@ -40,7 +40,8 @@ public sealed class ServerPageTests(ConsoleFixture bed) : ConsoleTest(bed)
         await SignInAsync("#/server/jobs");
 
         await Page.GetByRole(AriaRole.Heading, new() { Name = "1 job needs attention" }).WaitForAsync();
-        (await Page.Locator("tbody tr").First.InnerTextAsync()).ShouldMatch(@"(?s)repair.*Failing.*4 \(2 failed items\).*<b>bad</b>");
+        (await Page.Locator(".tabs").EvaluateAsync<bool>("strip => strip.scrollHeight > strip.clientHeight")).ShouldBeFalse();
+        (await Page.Locator("tbody tr").First.InnerTextAsync()).ShouldMatch(@"(?s)Rebuilds missing.*repair.*4 failures in a row \(2 failed items\).*<b>bad</b>.*Failing");
     }
 
     [Fact]

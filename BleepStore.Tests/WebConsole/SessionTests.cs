@@ -81,6 +81,6 @@ public sealed class SessionTests(ConsoleFixture bed) : ConsoleTest(bed)
         (await Button("Upload").CountAsync()).ShouldBe(0);
 
         await Page.GotoAsync($"{Console}console/#/buckets/{Bucket[5..]}/objects/");
-        await Page.GetByText("Access denied. Ask your administrator for permission.").WaitForAsync();
+        await Page.GetByText("Access denied.").WaitForAsync();
     }
 }

@@ -43,16 +43,16 @@ public sealed class SignInTests(ConsoleFixture bed) : ConsoleTest(bed)
     {
         await SignInAsync();
         await Button("New bucket").ClickAsync();
-        await Page.GetByLabel("Name").WaitForAsync();
+        await Page.GetByLabel("Name", new() { Exact = true }).WaitForAsync();
         await Page.Keyboard.TypeAsync("Größe of_All");
-        (await Page.GetByLabel("Name").InputValueAsync()).ShouldBe("grosse-of-all");
+        (await Page.GetByLabel("Name", new() { Exact = true }).InputValueAsync()).ShouldBe("grosse-of-all");
 
-        await Page.GetByLabel("Name").FillAsync(Bucket);
+        await Page.GetByLabel("Name", new() { Exact = true }).FillAsync(Bucket);
         await Page.Keyboard.PressAsync("Enter");
         await Page.GetByText("You already own a bucket with that name.").WaitForAsync();
         (await S3.GetBucketVersioningAsync(Bucket, Cancelled)).VersioningConfig.Status.ShouldBe(VersionStatus.Off);
 
-        await Page.GetByLabel("Name").FillAsync(Bucket + "-new");
+        await Page.GetByLabel("Name", new() { Exact = true }).FillAsync(Bucket + "-new");
         await Page.Keyboard.PressAsync("Enter");
         await Page.GetByRole(AriaRole.Heading, new() { Name = Bucket + "-new" }).WaitForAsync();
         (await S3.ListBucketsAsync(Cancelled)).Buckets.ShouldContain(bucket => bucket.BucketName == Bucket + "-new");

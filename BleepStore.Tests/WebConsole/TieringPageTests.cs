@@ -15,13 +15,28 @@ public sealed class TieringPageTests(ConsoleFixture fixture) : ConsoleTest(fixtu
         await using var server = await StartAsync(tier);
         await server.Client.PutObjectAsync(
             new PutObjectRequest { BucketName = "files", Key = "old.txt", ContentBody = "ledger" + new string(' ', 5000), StorageClass = S3StorageClass.Glacier }, Cancelled);
+        foreach (var key in (string[])["one", "two", "three"])
+            await server.Client.PutObjectAsync(new() { BucketName = "files", Key = key, ContentBody = "text", StorageClass = S3StorageClass.Glacier }, Cancelled);
         await SignInAsync("#/buckets/files/objects/", server.AccessKey, server.SecretKey);
+
+        await Button("Restore one from archive").ClickAsync();
+        await Button("Restore").ClickAsync();
+        await Page.GetByText("File restored").WaitForAsync();
+        await Button("Restore one from archive").WaitForAsync(new() { State = WaitForSelectorState.Detached });
+        await Row("two").GetByText("Archived").WaitForAsync();
+        (await FindBarriersAsync("marks")).ShouldBeEmpty();
+        await Page.GetByLabel("Select two").CheckAsync();
+        await Page.GetByLabel("Select three").CheckAsync();
+        await Button("Restore from archive").ClickAsync();
+        await Button("Restore").ClickAsync();
+        await Page.GetByText("2 restored", new() { Exact = true }).WaitForAsync();
+        await Button("Clear selection").ClickAsync();
 
         await Page.GetByText("old.txt").ClickAsync();
         await Dialog.GetByText("This file is archived.").WaitForAsync();
         (await FindBarriersAsync("archived")).ShouldBeEmpty();
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Download" }).ClickAsync();
-        await Page.GetByText("Open it and choose Restore from archive first.").WaitForAsync();
+        await Page.GetByText("Choose Restore from archive first.").WaitForAsync();
         await Button("Restore from archive").ClickAsync();
         await Button("Restore").ClickAsync();
 

@@ -116,7 +116,7 @@ public sealed class UploadTests(ConsoleFixture bed) : ConsoleTest(bed)
         (await OpenUploadsAsync()).ShouldBe(1);
 
         await Button("Stop: large.bin").ClickAsync();
-        await Page.GetByLabel("Progress").GetByText("Stopped").WaitForAsync();
+        await Page.GetByLabel("Progress").GetByRole(AriaRole.Heading, new() { Name = "Stopped" }).WaitForAsync();
         (await OpenUploadsAsync()).ShouldBe(0);
         (await KeysAsync()).ShouldBeEmpty();
     }

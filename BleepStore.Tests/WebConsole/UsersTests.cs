@@ -32,6 +32,14 @@ public sealed class UsersTests(ConsoleFixture bed) : ConsoleTest(bed)
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
         await Page.GetByText($"Can write files and abort uploads in {Bucket}-new/.").WaitForAsync();
 
+        // The default name is now taken.
+        await Button("More actions for Permissions").ClickAsync();
+        await Page.GetByRole(AriaRole.Menuitem, new() { Name = "Create inline policy" }).ClickAsync();
+        await Button("Save").ClickAsync();
+        await Dialog.GetByText("This already exists").WaitForAsync();
+        await Dialog.Last.GetByRole(AriaRole.Button, new() { Name = "Cancel" }).ClickAsync();
+        await Dialog.First.GetByRole(AriaRole.Button, new() { Name = "Cancel" }).ClickAsync();
+
         await SignOutAsync();
         await SignInAsync($"#/buckets/{Bucket}/settings", key, secret);
         await Page.GetByText("1 file, 4").WaitForAsync();

@@ -2,6 +2,7 @@
 import { h } from '../lib/dom.js';
 import { field, select } from '../lib/forms.js';
 import { policyText, READ_FILES, WRITE_FILES } from '../panels/policies.js';
+import { saveInlinePolicy } from './iam.js';
 
 const ALL = '*',
   ADMINISTRATOR = 'arn:aws:iam::aws:policy/AdministratorAccess';
@@ -32,18 +33,21 @@ export async function granting(s3, none) {
   draw();
   return {
     element: h('div', { class: 'stack' }, field('Access level', deed), where, note),
-    async give(iam, { word, name: parameter }, name) {
-      const who = { [parameter]: name },
+    async give(iam, kind, name, { isNew = false } = {}) {
+      const who = { [kind.name]: name },
         bucket = place.value,
         actions = deeds[deed.value];
-      if (deed.value === 'admin') await iam(`Attach${word}Policy`, { ...who, PolicyArn: ADMINISTRATOR });
-      if (!actions) return;
+      if (deed.value === 'admin') await iam(`Attach${kind.word}Policy`, { ...who, PolicyArn: ADMINISTRATOR });
+      if (!actions) return true;
       const document = policyText([
         bucket === ALL
           ? { Effect: 'Allow', Action: ['s3:ListAllMyBuckets', ...actions], Resource: '*' }
           : { Effect: 'Allow', Action: actions, Resource: [`arn:aws:s3:::${bucket}`, `arn:aws:s3:::${bucket}/*`] },
       ]);
-      await iam(`Put${word}Policy`, { ...who, PolicyName: `${deed.value}-${bucket === ALL ? 'all' : bucket}`, PolicyDocument: document });
+      const policy = `${deed.value}-${bucket === ALL ? 'all' : bucket}`;
+
+      // An earlier grant of the same name may have been edited since.
+      return isNew ? iam(`Put${kind.word}Policy`, { ...who, PolicyName: policy, PolicyDocument: document }) : saveInlinePolicy(iam, kind, name, policy, undefined, document);
     },
   };
 }

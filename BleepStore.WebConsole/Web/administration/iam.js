@@ -1,4 +1,5 @@
 // IAM functions shared by the user, group, role and policy pages.
+import { jsonText, saveEdit } from '../lib/edits.js';
 import { all, text } from '../lib/xml.js';
 
 /** Display names and IAM parameter names for each identity type. */
@@ -7,6 +8,9 @@ export const kinds = {
   groups: { one: 'group', word: 'Group', name: 'GroupName' },
   roles: { one: 'role', word: 'Role', name: 'RoleName' },
 };
+
+/** The attributes of an input for an identity's name. */
+export const NAME = { required: true, maxlength: 64, pattern: '[A-Za-z0-9+=,.@_\\-]+', title: 'Letters, digits and + = , . @ _ -' };
 
 const PAGE = 1000;
 
@@ -25,6 +29,20 @@ export async function listed(iam, action, list, parameters) {
     marker = page.next;
     if (!marker) return found;
   }
+}
+
+/** Returns the formatted policy document in an element of an IAM response. */
+export const documentIn = (xml, name) => jsonText(decodeURIComponent(text(xml, name)));
+
+/** Writes an identity's inline policy, or deletes it if `document` is undefined. `seen` is its formatted text, or undefined for a new policy. */
+export function saveInlinePolicy(iam, kind, owner, name, seen, document) {
+  const who = { [kind.name]: owner }, policy = { ...who, PolicyName: name };
+  const read = async () => {
+    const exists = (await listed(iam, `List${kind.word}Policies`, 'PolicyNames', who)).some(n => n.textContent.toLowerCase() === name.toLowerCase());
+    return exists ? documentIn(await iam(`Get${kind.word}Policy`, policy), 'PolicyDocument') : undefined;
+  };
+  const write = current => (document ? iam(`Put${kind.word}Policy`, { ...policy, PolicyDocument: document }) : current && iam(`Delete${kind.word}Policy`, policy));
+  return saveEdit({ seen, read, write, wanted: jsonText(document) });
 }
 
 const rights = new WeakMap();

@@ -1,6 +1,7 @@
 // The details page for a user, group or role.
 import { ask, confirm } from '../lib/dialogs.js';
 import { h } from '../lib/dom.js';
+import { saveEdit } from '../lib/edits.js';
 import { field, select } from '../lib/forms.js';
 import { date } from '../lib/format.js';
 import { say } from '../lib/notices.js';
@@ -11,7 +12,7 @@ import { badge, entries, group, line, panels } from '../panels/panels.js';
 import { explainPolicy, identityExamples } from '../panels/policies.js';
 import { showSecret } from '../panels/secret.js';
 import { granting } from './grant.js';
-import { kinds, listed, mayChange } from './iam.js';
+import { documentIn, kinds, listed, mayChange, saveInlinePolicy } from './iam.js';
 
 const done = request => request.then(() => true);
 
@@ -139,7 +140,7 @@ const policies = ({ iam, s3, signal }, kind, name, may) =>
       listed(iam, `List${word}Policies`, 'PolicyNames', who),
     ]);
     const documents = await Promise.all(
-      own.map(async n => decodeURIComponent(text(await iam(`Get${word}Policy`, { ...who, PolicyName: n.textContent }), 'PolicyDocument'))),
+      own.map(async n => documentIn(await iam(`Get${word}Policy`, { ...who, PolicyName: n.textContent }), 'PolicyDocument')),
     );
     const write = (old, document) => {
       const title = field('Name', h('input', { value: old ?? 'files', required: true, readonly: !!old, autocomplete: 'off' }));
@@ -150,12 +151,12 @@ const policies = ({ iam, s3, signal }, kind, name, may) =>
         examples: identityExamples(),
         check: explainPolicy,
         above: title,
-        send: value => done(iam(`Put${word}Policy`, { ...who, PolicyName: title.querySelector('input').value, PolicyDocument: value })),
+        send: value => saveInlinePolicy(iam, kind, name, title.querySelector('input').value, document, value),
       });
     };
     const grant = async () => {
       const rights = await granting(s3);
-      return ask({ title: `Grant permissions to ${name}`, action: 'Grant', send: () => done(rights.give(iam, kind, name)) }, rights.element);
+      return ask({ title: `Grant permissions to ${name}`, action: 'Grant', send: () => rights.give(iam, kind, name) }, rights.element);
     };
     const attach = async () => {
       const arns = attached.map(p => text(p, 'PolicyArn')),
@@ -184,8 +185,8 @@ const policies = ({ iam, s3, signal }, kind, name, may) =>
               text: explainPolicy(documents[i]).sentences,
               actions: may
                 ? [
-                    ['Change', 'edit', () => write(p.textContent, JSON.stringify(JSON.parse(documents[i]), null, 2))],
-                    ['Remove', 'trash', () => done(iam(`Delete${word}Policy`, { ...who, PolicyName: p.textContent }))],
+                    ['Change', 'edit', () => write(p.textContent, documents[i])],
+                    ['Remove', 'trash', () => saveInlinePolicy(iam, kind, name, p.textContent, documents[i])],
                   ]
                 : [],
             })),
@@ -197,7 +198,8 @@ const policies = ({ iam, s3, signal }, kind, name, may) =>
 
 const trust = ({ iam, signal }, name, may) =>
   line('Trust policy', signal, async () => {
-    const document = decodeURIComponent(text(await iam('GetRole', { RoleName: name }), 'AssumeRolePolicyDocument'));
+    const read = async () => documentIn(await iam('GetRole', { RoleName: name }), 'AssumeRolePolicyDocument'),
+      document = await read();
     return {
       text: explainPolicy(document, { trust: true }).sentences,
       actions: [
@@ -207,9 +209,9 @@ const trust = ({ iam, signal }, name, may) =>
             edit({
               title: `Trust policy for ${name}`,
               label: 'Policy',
-              text: JSON.stringify(JSON.parse(document), null, 2),
+              text: document,
               check: value => explainPolicy(value, { trust: true }),
-              send: value => done(iam('UpdateAssumeRolePolicy', { RoleName: name, PolicyDocument: value })),
+              send: value => saveEdit({ seen: document, read, write: () => iam('UpdateAssumeRolePolicy', { RoleName: name, PolicyDocument: value }) }),
             }),
         ],
       ],

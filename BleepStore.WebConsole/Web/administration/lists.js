@@ -1,6 +1,7 @@
 // The lists of users, groups, roles and policies.
 import { ask, confirm } from '../lib/dialogs.js';
 import { button, h, icon } from '../lib/dom.js';
+import { pairsText, saveEdit } from '../lib/edits.js';
 import { field, input } from '../lib/forms.js';
 import { day } from '../lib/format.js';
 import { Grid } from '../lib/grid.js';
@@ -12,11 +13,10 @@ import { entries, facts, group, line, panels } from '../panels/panels.js';
 import { explainPolicy, identityExamples, policyText } from '../panels/policies.js';
 import { granting } from './grant.js';
 import { keys, newKey } from './identity.js';
-import { kinds, listed, pageOf } from './iam.js';
+import { documentIn, kinds, listed, NAME, pageOf } from './iam.js';
 import * as userSummary from './user-summary.js';
 
 const to = part => href('users/*part', { part });
-const NAME = { required: true, maxlength: 64, pattern: '[A-Za-z0-9+=,.@_\\-]+', title: 'Letters, digits and + = , . @ _ -' };
 
 const about = {
   users: {
@@ -64,7 +64,7 @@ async function createUser({ iam, s3 }) {
   );
   if (!made) return;
   try {
-    await rights.give(iam, kinds.users, name.value);
+    await rights.give(iam, kinds.users, name.value, { isNew: true });
     await newKey(iam, name.value);
   } finally {
     location.hash = to(`users/${name.value}`);
@@ -171,9 +171,13 @@ const otherVersions = async (iam, arn) =>
 /** Shows a managed policy's default version. Saving a change creates a new default version. */
 const permissions = ({ iam, signal }, arn, may) =>
   line('Permissions', signal, async () => {
-    const xml = await iam('GetPolicy', { PolicyArn: arn }),
-      version = await iam('GetPolicyVersion', { PolicyArn: arn, VersionId: text(xml, 'DefaultVersionId') }),
-      document = JSON.stringify(JSON.parse(decodeURIComponent(text(version, 'Document'))), null, 2);
+    const read = async () => {
+      const xml = await iam('GetPolicy', { PolicyArn: arn }),
+        version = await iam('GetPolicyVersion', { PolicyArn: arn, VersionId: text(xml, 'DefaultVersionId') });
+      return { xml, document: documentIn(version, 'Document') };
+    };
+    const seen = await read(),
+      { xml, document } = seen;
     const change = async () => {
       const others = await otherVersions(iam, arn);
       let oldest = others.length + 1 >= MAX_POLICY_VERSIONS && others.at(-1);
@@ -183,16 +187,16 @@ const permissions = ({ iam, signal }, arn, may) =>
         text: document,
         check: explainPolicy,
         above: oldest ? h('p', {}, `A policy keeps up to ${MAX_POLICY_VERSIONS} versions. Saving deletes the oldest version, ${oldest}.`) : undefined,
-        send: async value => {
+        send: value => {
           const save = () => iam('CreatePolicyVersion', { PolicyArn: arn, PolicyDocument: value, SetAsDefault: true });
           // Try to save first, so that an invalid document does not cost a version.
-          await save().catch(async e => {
+          const write = () => save().catch(async e => {
             if (!oldest || !e.message.includes(`${MAX_POLICY_VERSIONS} versions`)) throw e;
             await iam('DeletePolicyVersion', { PolicyArn: arn, VersionId: oldest });
             oldest = false;
             await save();
           });
-          return true;
+          return saveEdit({ seen, read, textOf: policy => policy.document, write });
         },
       });
     };
@@ -203,23 +207,28 @@ const permissions = ({ iam, signal }, arn, may) =>
     };
   });
 
+/** Lists the identities that a policy is attached to, as [place, name]. */
+async function holdersOf(iam, arn) {
+  const list = async ([place, { word, name }]) =>
+    (await listed(iam, 'ListEntitiesForPolicy', `Policy${word}s`, { PolicyArn: arn, EntityFilter: word })).map(m => [place, text(m, name)]);
+  return (await Promise.all(Object.entries(kinds).map(list))).flat();
+}
+
 /** Renders the details page for a managed policy. */
 export async function managedPolicy({ iam, signal }, arn, may) {
   const isOwn = !arn.startsWith('arn:aws:iam::aws:');
-  const users = ['User', 'Group', 'Role'],
-    lists = await Promise.all(users.map(word => listed(iam, 'ListEntitiesForPolicy', `Policy${word}s`, { PolicyArn: arn, EntityFilter: word })));
-  const holders = lists.flatMap((found, i) => found.map(m => [`${users[i].toLowerCase()}s`, text(m, `${users[i]}Name`)]));
+  const holders = await holdersOf(iam, arn);
+  const write = async current => {
+    for (const [place, name] of current) await iam(`Detach${kinds[place].word}Policy`, { PolicyArn: arn, [kinds[place].name]: name });
+    for (const id of await otherVersions(iam, arn)) await iam('DeletePolicyVersion', { PolicyArn: arn, VersionId: id });
+    await iam('DeletePolicy', { PolicyArn: arn });
+  };
   const remove = async () => {
     const isGone = await confirm({
       title: 'Delete this policy?',
       text: holders.length ? 'It will be detached from all users, groups and roles.' : 'This cannot be undone.',
       action: 'Delete',
-      send: async () => {
-        for (const [place, name] of holders) await iam(`Detach${kinds[place].word}Policy`, { PolicyArn: arn, [kinds[place].name]: name });
-        for (const id of await otherVersions(iam, arn)) await iam('DeletePolicyVersion', { PolicyArn: arn, VersionId: id });
-        await iam('DeletePolicy', { PolicyArn: arn });
-        return true;
-      },
+      send: () => saveEdit({ seen: holders, read: () => holdersOf(iam, arn), textOf: all => `Attached to:\n${pairsText(all)}`, write }),
     });
     if (isGone) {
       say('Policy deleted');

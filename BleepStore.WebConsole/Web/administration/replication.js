@@ -1,7 +1,7 @@
 // The replication status of a bucket's destinations: the same figures as "bleepstore replication status".
 import { confirm } from '../lib/dialogs.js';
 import { button, h } from '../lib/dom.js';
-import { bytes, count, duration, moment, number } from '../lib/format.js';
+import { atLeast, bytes, count, duration, moment, number, visible } from '../lib/format.js';
 import { attempt } from '../lib/notices.js';
 import { group, nothing } from '../panels/panels.js';
 import { figures, live, verdict } from './overview.js';
@@ -100,15 +100,15 @@ function headline(status) {
     : verdict('good', 'check', 'Up to date', 'Both sites have the same current files, for every key that the rules match.');
 }
 
-const differingKeys = status => `${status.is_surveying || status.has_more_differing ? 'At least ' : ''}${count(status.differing, 'key')}`;
+const differingKeys = status => (status.is_surveying || status.has_more_differing ? atLeast : count)(status.differing, 'key');
 
 function totals(status, time) {
   const point = status.recovery_point && new Date(status.recovery_point), lag = point && (new Date(time) - point) / 1000;
-  const notes = [bytes(status.pending_bytes), status.rechecks > 0 && count(status.rechecks, 'recheck'),
+  const notes = [(status.is_counted || status.pending > 0) && bytes(status.pending_bytes), status.rechecks > 0 && count(status.rechecks, 'recheck'),
     status.scanned > 0 && `${number(status.scanned)} scanned`];
   return figures(
     point ? ['Recovery point', lag < 1 ? 'Now' : `${duration(lag)} ago`, moment(point)] : ['Recovery point', 'Unknown', undefined, 'warn'],
-    ['Backlog', `${status.is_counted ? '' : 'At least '}${count(status.pending, 'change')}`, notes.filter(Boolean).join(', ')],
+    ['Backlog', (status.is_counted ? count : atLeast)(status.pending, 'change'), notes.filter(Boolean).join(', ')],
     ['Failed', count(status.failed, 'change'), undefined, status.failed > 0 ? 'bad' : ''],
     ['Differing', differingKeys(status), undefined, status.differing > 0 ? 'warn' : ''],
     ['Left out', count(status.left_out, 'version'), undefined, status.left_out > 0 ? 'warn' : ''],
@@ -117,7 +117,7 @@ function totals(status, time) {
 }
 
 const failure = ({ key, version_id: version, operation, reason, attempts, retry_at: retryAt }) => [
-  key,
+  visible(key),
   reason,
   [`${{ delete: 'Deletion of version', recheck: 'Recheck of version' }[operation] ?? 'Version'} ${version}`, count(attempts, 'attempt'),
     retryAt && `next ${moment(new Date(retryAt))}`].filter(Boolean).join(' · '),

@@ -1,13 +1,14 @@
 // Bucket access settings: public access, policy, object ownership, CORS and website hosting.
 import { ask, confirm } from '../lib/dialogs.js';
 import { h } from '../lib/dom.js';
+import { jsonText } from '../lib/edits.js';
 import { check, field, input } from '../lib/forms.js';
 import { all, element, text } from '../lib/xml.js';
 import { edit, saying } from '../panels/editor.js';
 import { choices, linesOf } from '../panels/fields.js';
 import { badge, entries, line } from '../panels/panels.js';
 import { bucketExamples, explainPolicy } from '../panels/policies.js';
-import { read, wholeDocument, write } from './place.js';
+import { read, replace, ruleSaver, wholeDocument } from './place.js';
 
 const guards = [
   ['BlockPublicAcls', 'Block new public ACLs'],
@@ -16,25 +17,25 @@ const guards = [
   ['RestrictPublicBuckets', 'Restrict access to this account if the bucket policy is public'],
 ];
 
+/** Explains why a public policy has no effect. Resolves to false if it would, or if the user cannot read the public access block. */
+export async function findRestriction(place) {
+  const block = await read(place, 'publicAccessBlock').catch(e => { if (e.status !== 403) throw e; });
+  return text(block?.xml, 'RestrictPublicBuckets') === 'true'
+    && 'The bucket’s public access block (RestrictPublicBuckets) overrides public policies. To allow them, change Public access on the Access tab.';
+}
+
 export const publicAccess = (place, changed) =>
   line('Public access', place.signal, async () => {
     const [block, status] = await Promise.all([read(place, 'publicAccessBlock'), read(place, 'policyStatus').catch(() => undefined)]);
     const set = guards.filter(([name]) => text(block?.xml, name) === 'true').map(([name]) => name),
       isPublic = /true/i.test(text(status?.xml, 'IsPublic')),
+      isOverridden = set.includes('RestrictPublicBuckets') && set.includes('IgnorePublicAcls'),
       may = place.may('PutPublicAccessBlock');
     const save = async names => {
-      await write(
-        place,
-        'publicAccessBlock',
-        names.length
-          ? element(
-              'PublicAccessBlockConfiguration',
-              guards.map(([name]) => element(name, String(names.includes(name)))),
-            )
-          : undefined,
-      );
-      changed();
-      return true;
+      const document = element('PublicAccessBlockConfiguration', guards.map(([name]) => element(name, String(names.includes(name)))));
+      const isSaved = await replace(place, 'publicAccessBlock', block, names.length ? document : undefined);
+      if (isSaved) changed();
+      return isSaved;
     };
     const change = () => {
       const boxes = guards.map(([name, label]) => [name, h('input', { checked: set.includes(name) }), label]);
@@ -44,7 +45,7 @@ export const publicAccess = (place, changed) =>
       );
     };
     return {
-      badge: isPublic ? badge('Public', 'bad') : badge('Private', 'good'),
+      badge: !isPublic ? badge('Private', 'good') : isOverridden ? badge('Blocked', 'good') : badge('Public', 'bad'),
       text: [
         isPublic ? 'The bucket policy or ACL allows public access.' : 'The bucket policy and ACL do not allow public access.',
         set.length === guards.length
@@ -60,12 +61,15 @@ export const publicAccess = (place, changed) =>
 
 export const policy = (place, account, changed) =>
   line('Policy', place.signal, async () => {
-    const current = (await read(place, 'policy'))?.text,
+    const seen = await read(place, 'policy'),
+      current = seen?.text,
       said = current && explainPolicy(current, { bucket: place.bucket }),
       may = place.may('PutBucketPolicy');
     // In MinIO mode, the server offers a form of the policy whose Deny statements apply only to anonymous requests.
     const anonymousForm = current?.includes('Deny') && (await place.session.permissions(place.signal, place.bucket)).anonymous_policy;
     const warnings = anonymousForm ? ['A Deny for everyone also blocks signed requests, including the root user. On MinIO, it blocks only anonymous requests.'] : [];
+    const restriction = said?.isPublic && (await findRestriction(place));
+    if (restriction) warnings.push(restriction);
     const after = isDone => {
       if (isDone) changed();
       return isDone;
@@ -75,7 +79,7 @@ export const policy = (place, account, changed) =>
         await edit({
           title: `Policy for ${place.bucket}`,
           label: 'Policy',
-          text: draft ? JSON.stringify(JSON.parse(draft), null, 2) : '',
+          text: jsonText(draft),
           examples: bucketExamples(place.bucket, account),
           check: value => explainPolicy(value, { bucket: place.bucket }),
           send: async value => {
@@ -89,7 +93,7 @@ export const policy = (place, account, changed) =>
               }))
             )
               return false;
-            return write(place, 'policy', value);
+            return replace(place, 'policy', seen, value);
           },
         }),
       );
@@ -99,7 +103,7 @@ export const policy = (place, account, changed) =>
           title: 'Remove the policy?',
           text: 'User policies and ACLs will control access to this bucket.',
           action: 'Remove',
-          send: () => write(place, 'policy'),
+          send: () => replace(place, 'policy', seen),
         }),
       );
     return {
@@ -118,7 +122,8 @@ const owners = [
 
 export const ownership = place =>
   line('Ownership', place.signal, async () => {
-    const current = text((await read(place, 'ownershipControls'))?.xml, 'ObjectOwnership') ?? 'ObjectWriter',
+    const seen = await read(place, 'ownershipControls'),
+      current = text(seen?.xml, 'ObjectOwnership') ?? 'ObjectWriter',
       [, title, about] = owners.find(([name]) => name === current);
     const change = () => {
       const how = choices('Object ownership', owners, current);
@@ -126,7 +131,7 @@ export const ownership = place =>
         {
           title: 'Object ownership',
           action: 'Save',
-          send: () => write(place, 'ownershipControls', element('OwnershipControls', [element('Rule', [element('ObjectOwnership', how.read())])])),
+          send: () => replace(place, 'ownershipControls', seen, element('OwnershipControls', [element('Rule', [element('ObjectOwnership', how.read())])])),
         },
         how.element,
       );
@@ -142,39 +147,38 @@ const methods = [
   ['DELETE', 'Delete files'],
 ];
 
+const texts = (node, name) => all(node, name).map(n => n.textContent);
+
+const corsRules = {
+  rulesOf: xml =>
+    all(xml, 'CORSRule').map(node => ({
+      node,
+      id: text(node, 'ID'),
+      headers: texts(node, 'AllowedHeader'),
+      methods: texts(node, 'AllowedMethod'),
+      origins: texts(node, 'AllowedOrigin'),
+      shown: texts(node, 'ExposeHeader'),
+      age: text(node, 'MaxAgeSeconds'),
+    })),
+  documentOf: list => (list.length ? element('CORSConfiguration', list.map(writtenCors)) : undefined),
+};
+
+const writtenCors = r =>
+  element('CORSRule', [
+    element('ID', r.id),
+    ...r.headers.map(v => element('AllowedHeader', v)),
+    ...r.methods.map(v => element('AllowedMethod', v)),
+    ...r.origins.map(v => element('AllowedOrigin', v)),
+    ...r.shown.map(v => element('ExposeHeader', v)),
+    element('MaxAgeSeconds', r.age),
+  ]);
+
 export const cors = place =>
   line('Cross-origin access (CORS)', place.signal, async changed => {
-    const xml = (await read(place, 'cors'))?.xml,
+    const seen = await read(place, 'cors'),
       may = place.may('PutBucketCors'),
-      texts = (node, name) => all(node, name).map(n => n.textContent);
-    const rules = all(xml, 'CORSRule').map(r => ({
-      id: text(r, 'ID'),
-      headers: texts(r, 'AllowedHeader'),
-      methods: texts(r, 'AllowedMethod'),
-      origins: texts(r, 'AllowedOrigin'),
-      shown: texts(r, 'ExposeHeader'),
-      age: text(r, 'MaxAgeSeconds'),
-    }));
-    const save = list =>
-      write(
-        place,
-        'cors',
-        list.length
-          ? element(
-              'CORSConfiguration',
-              list.map(r =>
-                element('CORSRule', [
-                  element('ID', r.id),
-                  ...r.headers.map(v => element('AllowedHeader', v)),
-                  ...r.methods.map(v => element('AllowedMethod', v)),
-                  ...r.origins.map(v => element('AllowedOrigin', v)),
-                  ...r.shown.map(v => element('ExposeHeader', v)),
-                  element('MaxAgeSeconds', r.age),
-                ]),
-              ),
-            )
-          : undefined,
-      );
+      rules = corsRules.rulesOf(seen?.xml),
+      save = ruleSaver(place, 'cors', corsRules, seen);
     const change = old => {
       const origins = h('textarea', {
         required: true,
@@ -204,7 +208,7 @@ export const cors = place =>
               shown: shown.value.split(/\s+/).filter(Boolean),
               age: old ? old.age : 3600,
             };
-            return save(old ? rules.map(r => (r === old ? made : r)) : [...rules, made]);
+            return save(old, () => made);
           },
         },
         field('Allowed origins', origins, 'Enter one origin per line, or * for any origin.'),
@@ -233,7 +237,7 @@ export const cors = place =>
             actions: may
               ? [
                   ['Change', 'edit', () => change(r)],
-                  ['Remove', 'trash', () => save(rules.filter(x => x !== r))],
+                  ['Remove', 'trash', () => save(r)],
                 ]
               : [],
           })),
@@ -245,7 +249,7 @@ export const cors = place =>
             wholeDocument(
               place,
               'cors',
-              xml,
+              seen,
               '<CORSConfiguration>\n  <CORSRule>\n    <AllowedMethod>GET</AllowedMethod>\n    <AllowedOrigin>*</AllowedOrigin>\n  </CORSRule>\n</CORSConfiguration>',
               'CORS rules',
             ),
@@ -256,7 +260,8 @@ export const cors = place =>
 
 export const website = place =>
   line('Website', place.signal, async () => {
-    const xml = (await read(place, 'website'))?.xml,
+    const seen = await read(place, 'website'),
+      xml = seen?.xml,
       index = text(all(xml, 'IndexDocument')[0], 'Suffix'),
       fault = text(all(xml, 'ErrorDocument')[0], 'Key'),
       [redirect] = all(xml, 'RedirectAllRequestsTo');
@@ -288,9 +293,10 @@ export const website = place =>
           title: 'Website',
           action: 'Save',
           send: () =>
-            write(
+            replace(
               place,
               'website',
+              seen,
               element(
                 'WebsiteConfiguration',
                 how.read() === 'redirect'
@@ -320,11 +326,11 @@ export const website = place =>
           wholeDocument(
             place,
             'website',
-            xml,
+            seen,
             '<WebsiteConfiguration>\n  <IndexDocument>\n    <Suffix>index.html</Suffix>\n  </IndexDocument>\n</WebsiteConfiguration>',
             'Website',
           ),
-        xml && place.may('DeleteBucketWebsite') && ['Turn off', 'close', () => write(place, 'website')],
+        xml && place.may('DeleteBucketWebsite') && ['Turn off', 'close', () => replace(place, 'website', seen)],
       ],
     };
   });

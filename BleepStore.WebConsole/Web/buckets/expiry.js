@@ -34,7 +34,8 @@ async function measure({ s3, bucket, signal }, rule) {
 async function describe(place, rule) {
   try {
     const { files, versions, isPartial } = await measure(place, rule);
-    const sentence = (total, noun) => `The rule applies to ${isPartial ? 'at least ' : ''}${count(total.count, noun)} (${bytes(total.bytes)}) today. `
+    const sentence = (total, noun) => isPartial && !total.count ? `The rule applies to no ${noun} in the first ${number(MOST_LISTED)} entries. The rest were not checked.`
+      : `The rule applies to ${isPartial ? 'at least ' : ''}${count(total.count, noun)} (${bytes(total.bytes)}) today. `
       + (total.due ? `${number(total.due)} ${total.due === 1 ? 'is' : 'are'} old enough to be deleted within a day.` : isPartial ? '' : 'None is old enough yet.');
     return [
       (rule.days || rule.date) && sentence(files, 'file'),

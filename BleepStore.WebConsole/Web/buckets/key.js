@@ -1,4 +1,5 @@
 // Creates a user and an access key that are limited to one bucket.
+import { NAME } from '../administration/iam.js';
 import { ask } from '../lib/dialogs.js';
 import { h } from '../lib/dom.js';
 import { date } from '../lib/format.js';
@@ -15,13 +16,16 @@ export function keyFields(isOptional) {
   const access = select([...(isOptional ? [['', 'No key']] : []), ['read', 'Read files'], ['write', 'Read, write and delete files']]);
   const folder = input({ placeholder: 'All files', pattern: '[^\\/].*', title: 'A folder such as uploads/, without a leading slash' });
   const days = input({ type: 'number', min: 1, max: 36500, step: 1, placeholder: 'Never' });
-  const limits = h('div', { class: 'pair' }, field('Limit to folder', folder), field('Expires after (days)', days));
-  const draw = () => { limits.hidden = folder.disabled = days.disabled = !access.value; };
+  const name = input({ ...NAME, required: false, placeholder: 'photo-uploader' });
+  const limits = h('div', { class: 'stack' }, field('Key name', name, 'Optional. The key is listed under this name on the Users page and in logs.'),
+    h('div', { class: 'pair' }, field('Limit to folder', folder), field('Expires after (days)', days)));
+  const draw = () => { limits.hidden = name.disabled = folder.disabled = days.disabled = !access.value; };
   access.addEventListener('change', draw);
   draw();
   return {
     element: h('div', { class: 'stack' }, field('Key for an application', access, 'The key belongs to a new user who can reach only this bucket.'), limits),
     read: () => access.value && {
+      name: name.value,
       writes: access.value === 'write',
       prefix: folder.value.replace(/[^/]$/, '$&/'),
       expires: days.value ? new Date(+clock.now() + days.value * 86_400_000) : undefined,
@@ -29,10 +33,15 @@ export function keyFields(isOptional) {
   };
 }
 
+/** Throws if a user already has the name that was chosen for a key. */
+export async function requireFreeName({ iam }, name) {
+  if (name && await iam('GetUser', { UserName: name }).then(() => true, () => false)) throw new Error(`A user named ${name} already exists. Choose another key name.`);
+}
+
 /** Creates the user and its key. Removes the user again if a step fails. */
 export async function createKey({ iam }, bucket, choice) {
   const access = choice.writes ? 'write' : 'read', suffix = [...crypto.getRandomValues(new Uint8Array(3))].map(n => n.toString(16).padStart(2, '0')).join('');
-  const user = { UserName: `${bucket.slice(0, 48)}-${access}-${suffix}` }, policy = { ...user, PolicyName: `bucket-${access}` };
+  const user = { UserName: choice.name || `${bucket.slice(0, 48)}-${access}-${suffix}` }, policy = { ...user, PolicyName: `bucket-${access}` };
   await iam('CreateUser', user);
   try {
     await iam('PutUserPolicy', { ...policy, PolicyDocument: policyText(bucketStatements(bucket, choice)) });

@@ -7,14 +7,14 @@ import { all, element, parse, text } from '../lib/xml.js';
 import { numeral, ticked } from '../panels/fields.js';
 import { badge, entries, line } from '../panels/panels.js';
 import { confirmDeletions, deletes } from './expiry.js';
-import { read, wholeDocument, write } from './place.js';
+import { read, ruleSaver, wholeDocument } from './place.js';
 import { describeTransition, transitionFields, transitionsOf, writeTransition } from './transitions.js';
 
 const number = value => (value === undefined ? undefined : +value),
-  MEBIBYTE = 1024 * 1024,
-  MINIMUM_SIZE = 'x-amz-transition-default-minimum-object-size';
+  MEBIBYTE = 1024 * 1024;
 
 const ruleOf = node => ({
+  node,
   id: text(node, 'ID'),
   isOn: text(node, 'Status')?.trim() === 'Enabled',
   prefix: text(node, 'Prefix') ?? '',
@@ -91,7 +91,7 @@ export function sentences(rule) {
   ].filter(Boolean);
 }
 
-function askRule(rule, classes, save, free) {
+function askRule(rule, classes, save) {
   const old = rule ?? { isOn: true, prefix: '', tags: [], transitions: [] },
     moves = transitionFields(old.transitions, classes);
   const name = input({ value: old.id, placeholder: 'Old logs', maxlength: 255 }),
@@ -124,7 +124,7 @@ function askRule(rule, classes, save, free) {
           throw new Error('Tag and size filters do not apply to incomplete uploads or delete markers. Create a separate rule for those actions.');
         const size = control => (control.value === '' ? undefined : Math.round(control.value * MEBIBYTE));
         return save({
-          id: name.value || free,
+          id: name.value,
           isOn: isOn.checked,
           prefix: prefix.value,
           tags: [...(tag.value ? [[tag.value, value.value]] : []), ...old.tags.slice(1)],
@@ -167,16 +167,23 @@ function askRule(rule, classes, save, free) {
   );
 }
 
+const rulesOf = xml => all(xml, 'Rule').map(ruleOf);
+const documentOf = list => (list.length ? element('LifecycleConfiguration', list.map(written)) : undefined);
+
+/** Asks about each deleting rule that is not in effect now. */
+async function accepts(place, list) {
+  const current = new Set(rulesOf((await read(place, 'lifecycle'))?.xml).map(r => `${written(r)}`));
+  return confirmDeletions(place, list.filter(r => deletes(r) && !current.has(`${written(r)}`)), sentences);
+}
+
 export const rules = place =>
   line('Rules', place.signal, async changed => {
-    const { xml, headers } = (await read(place, 'lifecycle')) ?? {},
-      kept = { ...place, headers: headers?.[MINIMUM_SIZE] && { [MINIMUM_SIZE]: headers[MINIMUM_SIZE] } },
-      list = all(xml, 'Rule').map(ruleOf),
-      may = place.may('PutBucketLifecycleConfiguration');
-    const save = all => write(kept, 'lifecycle', all.length ? element('LifecycleConfiguration', all.map(written)) : undefined);
-    const accepts = all => confirmDeletions(place, all.filter(r => deletes(r) && !list.some(old => `${written(old)}` === `${written(r)}`)), sentences);
-    const saveConfirmed = async all => (await accepts(all)) && save(all);
-    const replaced = (old, made) => saveConfirmed(list.map(r => (r === old ? made : r)));
+    const seen = await read(place, 'lifecycle'),
+      list = rulesOf(seen?.xml),
+      may = place.may('PutBucketLifecycleConfiguration'),
+      save = ruleSaver(place, 'lifecycle', { rulesOf, documentOf }, seen);
+    const change = old =>
+      askRule(old, place.tier_classes, async made => (await accepts(place, [made])) && save(old, current => ({ ...made, id: made.id || freeName(current) })));
     return {
       text: list.length
         ? 'Rules are applied automatically in the background.'
@@ -190,23 +197,23 @@ export const rules = place =>
             text: sentences(r),
             actions: may
               ? [
-                  ['Change', 'edit', () => askRule(r, place.tier_classes, made => replaced(r, made))],
-                  ['Remove', 'trash', () => save(list.filter(x => x !== r))],
+                  ['Change', 'edit', () => change(r)],
+                  ['Remove', 'trash', () => save(r)],
                 ]
               : [],
           })),
           changed,
         ),
-      actions: [may && ['Add a rule', () => askRule(undefined, place.tier_classes, made => saveConfirmed([...list, made]), freeName(list))]],
+      actions: [may && ['Add a rule', () => change()]],
       others: may
         ? [
             wholeDocument(
-              kept,
+              place,
               'lifecycle',
-              xml,
+              seen,
               `<LifecycleConfiguration>\n  ${written({ id: 'Old logs', isOn: false, prefix: 'logs/', tags: [], transitions: [], days: 30 })}\n</LifecycleConfiguration>`,
               'Lifecycle rules',
-              document => accepts(all(parse(document), 'Rule').map(ruleOf)),
+              document => accepts(place, rulesOf(parse(document))),
             ),
           ]
         : [],

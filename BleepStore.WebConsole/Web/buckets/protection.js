@@ -3,22 +3,26 @@ import { ask, confirm } from '../lib/dialogs.js';
 import { h } from '../lib/dom.js';
 import { field, input, select } from '../lib/forms.js';
 import { count } from '../lib/format.js';
-import { element, text } from '../lib/xml.js';
+import { all, element, text } from '../lib/xml.js';
+import { pretty } from '../panels/editor.js';
 import { choices } from '../panels/fields.js';
 import { badge, line } from '../panels/panels.js';
-import { read, write } from './place.js';
+import { read, replace, update } from './place.js';
 
 const on = () => badge('On', 'good');
-const state = async (place, name) => (await read(place, name))?.xml;
-/** Sets the versioning status to 'Enabled' or 'Suspended'. */
-export const setVersions = (place, status) => write(place, 'versioning', element('VersioningConfiguration', [element('Status', status)]));
+const statusOf = found => text(found?.xml, 'Status') ?? '';
+
+/** Sets the versioning status to 'Enabled' or 'Suspended'. `seen` is the configuration that the page shows, if there is one. */
+export const setVersions = (place, status, seen) =>
+  update(place, 'versioning', () => element('VersioningConfiguration', [element('Status', status)]), { seen, textOf: statusOf, wanted: status });
 
 export const versions = place =>
   line('Versioning', place.signal, async () => {
-    const status = text(await state(place, 'versioning'), 'Status'),
+    const seen = await read(place, 'versioning'),
+      status = statusOf(seen),
       may = place.may('PutBucketVersioning'),
       hasLock = !!(await read(place, 'object-lock').catch(() => undefined));
-    const start = ['Turn on', () => setVersions(place, 'Enabled')];
+    const start = ['Turn on', () => setVersions(place, 'Enabled', seen)];
     if (status === 'Enabled') {
       return {
         badge: on(),
@@ -33,7 +37,7 @@ export const versions = place =>
                   look: 'main',
                   text: 'Existing versions are kept, but new uploads will not be versioned.',
                   action: 'Suspend',
-                  send: () => setVersions(place, 'Suspended'),
+                  send: () => setVersions(place, 'Suspended', seen),
                 }),
             ],
         ],
@@ -50,16 +54,21 @@ export const versions = place =>
 
 export const encryption = place =>
   line('Encryption', place.signal, async () => {
-    const xml = await state(place, 'encryption'),
+    const seen = await read(place, 'encryption'),
+      xml = seen?.xml,
       kind = text(xml, 'SSEAlgorithm') ?? '',
       key = text(xml, 'KMSMasterKeyID');
+
+    // Preserve the elements that the form does not edit.
+    const kept = ['BucketKeyEnabled', 'BlockedEncryptionTypes'].flatMap(name => all(xml, name)).map(node => pretty(node)),
+      unblocks = text(xml, 'EncryptionType') === 'SSE-C' ? ' This also ends the bucket’s block of customer-provided keys (SSE-C).' : '';
     const change = () => {
       const name = input({ value: key, placeholder: 'Default key' }),
         named = field('KMS key ID', name, 'A key from encryption.kms.keys in the server’s configuration.');
       const how = choices(
         'Encryption',
         [
-          ['', 'Server default', 'Clients can still request encryption for each upload.'],
+          ['', 'Server default', `Clients can still request encryption for each upload.${unblocks}`],
           ['AES256', 'Server-managed key (SSE-S3)', 'No setup is required.'],
           ['aws:kms', 'Named key (SSE-KMS)', 'Keys are defined in the server’s configuration.'],
         ],
@@ -79,7 +88,7 @@ export const encryption = place =>
                 element('SSEAlgorithm', algorithm),
                 element('KMSMasterKeyID', (algorithm === 'aws:kms' && name.value.trim()) || undefined),
               ]);
-            return write(place, 'encryption', algorithm ? element('ServerSideEncryptionConfiguration', [element('Rule', [byDefault])]) : undefined);
+            return replace(place, 'encryption', seen, algorithm ? element('ServerSideEncryptionConfiguration', [element('Rule', [byDefault, ...kept])]) : undefined);
           },
         },
         how.element,
@@ -102,7 +111,8 @@ const modes = { GOVERNANCE: 'deleting them earlier requires the bypass permissio
 
 export const lock = (place, changed) =>
   line('Object Lock', place.signal, async () => {
-    const xml = await state(place, 'object-lock'),
+    const seen = await read(place, 'object-lock'),
+      xml = seen?.xml,
       may = place.may('PutBucketObjectLockConfiguration') || place.may('PutObjectLockConfiguration');
     if (!xml) {
       const enable = async () => {
@@ -112,8 +122,9 @@ export const lock = (place, changed) =>
           action: 'Enable Object Lock',
           text: 'Object Lock protects versions from deletion for a retention period. This also enables versioning. Neither can be disabled later.',
           send: async () => {
-            if (text(await state(place, 'versioning'), 'Status') !== 'Enabled') await setVersions(place, 'Enabled');
-            return write(place, 'object-lock', element('ObjectLockConfiguration', [element('ObjectLockEnabled', 'Enabled')]));
+            const versioning = await read(place, 'versioning');
+            if (statusOf(versioning) !== 'Enabled' && !(await setVersions(place, 'Enabled', versioning))) return false;
+            return replace(place, 'object-lock', seen, element('ObjectLockConfiguration', [element('ObjectLockEnabled', 'Enabled')]));
           },
         });
         if (isDone) changed();
@@ -155,7 +166,7 @@ export const lock = (place, changed) =>
           action: 'Save',
           send: () => {
             const retention = how.read() && element('Rule', [element('DefaultRetention', [element('Mode', how.read()), element(unit.value, length.value)])]);
-            return write(place, 'object-lock', element('ObjectLockConfiguration', [element('ObjectLockEnabled', 'Enabled'), retention || '']));
+            return replace(place, 'object-lock', seen, element('ObjectLockConfiguration', [element('ObjectLockEnabled', 'Enabled'), retention || '']));
           },
         },
         how.element,

@@ -1,5 +1,6 @@
 // A bucket's quota. Users who can list the bucket see it, and only the server's administrator can change it.
 import { ask } from '../lib/dialogs.js';
+import { pairsText, saveEdit } from '../lib/edits.js';
 import { field, input, select } from '../lib/forms.js';
 import { bytes, count, number } from '../lib/format.js';
 import { badge, line } from '../panels/panels.js';
@@ -11,8 +12,11 @@ const GIB = 3;
 /** Returns the index of the largest unit that divides the size evenly, so that saving the form unchanged keeps the limit. */
 const unitOf = size => (size ? UNITS.findLastIndex((_, power) => size % 1024 ** power === 0) : GIB);
 
-function change({ admin }, bucket, { max_bytes: maxBytes, max_objects: maxObjects }) {
-  const power = unitOf(maxBytes),
+const textOf = limits => pairsText([['Maximum bytes', limits.max_bytes], ['Maximum number of files', limits.max_objects]]);
+
+function change({ admin }, bucket, seen, read) {
+  const { max_bytes: maxBytes, max_objects: maxObjects } = seen,
+    power = unitOf(maxBytes),
     size = input({ type: 'number', min: 0, step: 'any', value: maxBytes === undefined ? '' : `${maxBytes / 1024 ** power}` }),
     unit = select(UNITS.map((name, index) => [`${index}`, name]), `${power}`),
     objects = input({ type: 'number', min: 0, step: 1, value: `${maxObjects ?? ''}` });
@@ -22,10 +26,9 @@ function change({ admin }, bucket, { max_bytes: maxBytes, max_objects: maxObject
     if (!Number.isSafeInteger(value)) throw new Error('That limit is too large. Leave the field empty for no limit.');
     return value;
   };
-  const send = async () => {
+  const send = () => {
     const body = { max_bytes: limit(size, 1024 ** Number(unit.value)), max_objects: limit(objects, 1) };
-    await admin('PUT', `/admin/buckets/${bucket}/quota`, { body });
-    return true;
+    return saveEdit({ seen, read, textOf, write: () => admin('PUT', `/admin/buckets/${bucket}/quota`, { body }) });
   };
   return ask(
     { title: 'Quota', text: 'Uploads that would exceed a limit are rejected. Leave a field empty for no limit.', action: 'Save', send },
@@ -37,7 +40,8 @@ function change({ admin }, bucket, { max_bytes: maxBytes, max_objects: maxObject
 
 export const quota = (context, { bucket, signal }) =>
   line('Quota', signal, async () => {
-    const { quota: now } = await context.session.permissions(signal, bucket),
+    const read = async () => (await context.session.permissions(signal, bucket)).quota,
+      now = await read(),
       limits = [
         now.max_bytes !== undefined && `${bytes(now.used_bytes)} of ${bytes(now.max_bytes)}`,
         now.max_objects !== undefined && `${number(now.used_objects)} of ${count(now.max_objects, 'file')}`,
@@ -45,6 +49,6 @@ export const quota = (context, { bucket, signal }) =>
     return {
       badge: (now.used_bytes >= now.max_bytes || now.used_objects >= now.max_objects) && badge('Full', 'bad'),
       text: limits.length ? `Using ${limits.join(' and ')}, including previous versions and incomplete uploads.` : 'This bucket has no quota.',
-      actions: [context.session.has('server') && ['Change', () => change(context, bucket, now)]],
+      actions: [context.session.has('server') && ['Change', () => change(context, bucket, now, read)]],
     };
   });

@@ -6,11 +6,12 @@ import { all, element, text } from '../lib/xml.js';
 import { pretty } from '../panels/editor.js';
 import { pairs } from '../panels/fields.js';
 import { badge, entries, line } from '../panels/panels.js';
-import { read, wholeDocument, write } from './place.js';
+import { read, replace, ruleSaver, wholeDocument } from './place.js';
 
 export const tags = place =>
   line('Tags', place.signal, async () => {
-    const found = all((await read(place, 'tagging'))?.xml, 'Tag').map(t => [text(t, 'Key'), text(t, 'Value')]);
+    const seen = await read(place, 'tagging'),
+      found = all(seen?.xml, 'Tag').map(t => [text(t, 'Key'), text(t, 'Value')]);
     const change = () => {
       const lines = pairs(found.length ? found : [['', '']], ['Name', 'Value']);
       return ask(
@@ -20,9 +21,10 @@ export const tags = place =>
           text: 'Use tags to organize buckets, for example by project or owner. Tags can contain letters, digits, spaces and + - = . _ : / @.',
           send: () => {
             const set = lines.read();
-            return write(
+            return replace(
               place,
               'tagging',
+              seen,
               set.length
                 ? element('Tagging', [
                     element(
@@ -51,7 +53,8 @@ export const tags = place =>
 
 export const accessLog = place =>
   line('Access log', place.signal, async () => {
-    const xml = (await read(place, 'logging'))?.xml,
+    const seen = await read(place, 'logging'),
+      xml = seen?.xml,
       target = text(xml, 'TargetBucket'),
       prefix = text(xml, 'TargetPrefix') ?? '',
       may = place.may('PutBucketLogging');
@@ -59,9 +62,10 @@ export const accessLog = place =>
     // Preserve the elements that the form does not edit.
     const kept = ['TargetGrants', 'TargetObjectKeyFormat'].flatMap(name => all(xml, name)).map(node => pretty(node));
     const set = (bucket, start) =>
-      write(
+      replace(
         place,
         'logging',
+        seen,
         element('BucketLoggingStatus', bucket ? [element('LoggingEnabled', [element('TargetBucket', bucket), element('TargetPrefix', start), ...kept])] : ''),
       );
     const change = async () => {
@@ -102,44 +106,37 @@ const happenings = [
 ];
 const words = event => happenings.find(([name]) => name === event)?.[1] ?? event;
 
-export const notifications = place =>
-  line('Notifications', place.signal, async changed => {
-    const xml = (await read(place, 'notification'))?.xml,
-      may = place.may('PutBucketNotificationConfiguration');
-    const targets = kinds.flatMap(([tag, arn]) =>
+function writtenTarget(t) {
+  const filters = ['prefix', 'suffix'].filter(n => t[n]).map(n => element('FilterRule', [element('Name', n), element('Value', t[n])]));
+  return element(t.tag, [
+    element('Id', t.id),
+    element(t.arn, t.to),
+    ...t.events.map(e => element('Event', e)),
+    element('Filter', filters.length ? [element('S3Key', filters)] : undefined),
+  ]);
+}
+
+const notificationRules = {
+  rulesOf: xml =>
+    kinds.flatMap(([tag, arn]) =>
       all(xml, tag).map(node => {
         const rules = Object.fromEntries(all(node, 'FilterRule').map(r => [text(r, 'Name').toLowerCase(), text(r, 'Value')]));
-        return { tag, arn, id: text(node, 'Id'), to: text(node, arn), events: all(node, 'Event').map(e => e.textContent), ...rules };
+        return { node, tag, arn, id: text(node, 'Id'), to: text(node, arn), events: all(node, 'Event').map(e => e.textContent), ...rules };
       }),
-    );
-    const save = list =>
-      write(
-        place,
-        'notification',
-        element('NotificationConfiguration', [
-          ...kinds
-            .flatMap(([tag]) => list.filter(t => t.tag === tag))
-            .map(t =>
-              element(t.tag, [
-                element('Id', t.id),
-                element(t.arn, t.to),
-                ...t.events.map(e => element('Event', e)),
-                element(
-                  'Filter',
-                  t.prefix || t.suffix
-                    ? [
-                        element(
-                          'S3Key',
-                          ['prefix', 'suffix'].filter(n => t[n]).map(n => element('FilterRule', [element('Name', n), element('Value', t[n])])),
-                        ),
-                      ]
-                    : undefined,
-                ),
-              ]),
-            ),
-          all(xml, 'EventBridgeConfiguration').length ? element('EventBridgeConfiguration', '') : '',
-        ]),
-      );
+    ),
+  documentOf: (list, xml) =>
+    element('NotificationConfiguration', [
+      ...kinds.flatMap(([tag]) => list.filter(t => t.tag === tag)).map(writtenTarget),
+      all(xml, 'EventBridgeConfiguration').length ? element('EventBridgeConfiguration', '') : '',
+    ]),
+};
+
+export const notifications = place =>
+  line('Notifications', place.signal, async changed => {
+    const seen = await read(place, 'notification'),
+      may = place.may('PutBucketNotificationConfiguration'),
+      targets = notificationRules.rulesOf(seen?.xml),
+      save = ruleSaver(place, 'notification', notificationRules, seen);
     const change = old => {
       const to = input({ value: old?.to, required: true, placeholder: 'arn:aws:sqs:us-east-1:000000000000:uploads' }),
         prefix = input({ value: old?.prefix, placeholder: 'All names' }),
@@ -159,7 +156,7 @@ export const notifications = place =>
             if (!kind) throw new Error('Enter the ARN of a queue (arn:aws:sqs:…), a topic (arn:aws:sns:…) or a function (arn:aws:lambda:…).');
             if (!events.length) throw new Error('Select at least one event type.');
             const made = { tag: kind[0], arn: kind[1], id: old?.id, to: to.value.trim(), events, prefix: prefix.value, suffix: suffix.value };
-            return save(old ? targets.map(t => (t === old ? made : t)) : [...targets, made]);
+            return save(old, () => made);
           },
         },
         field('Destination', to, 'A queue, topic or function ARN that ends with a name from queue.targets.'),
@@ -184,13 +181,13 @@ export const notifications = place =>
             actions: may
               ? [
                   ['Change', 'edit', () => change(t)],
-                  ['Remove', 'trash', () => save(targets.filter(x => x !== t))],
+                  ['Remove', 'trash', () => save(t)],
                 ]
               : [],
           })),
           changed,
         ),
       actions: [may && ['Add', () => change()]],
-      others: may ? [wholeDocument(place, 'notification', xml, '<NotificationConfiguration>\n</NotificationConfiguration>', 'Notifications')] : [],
+      others: may ? [wholeDocument(place, 'notification', seen, '<NotificationConfiguration>\n</NotificationConfiguration>', 'Notifications')] : [],
     };
   });

@@ -6,15 +6,13 @@ import { S3 } from '../lib/s3.js';
 import { all, element, text } from '../lib/xml.js';
 import { pretty } from '../panels/editor.js';
 import { badge, entries, line } from '../panels/panels.js';
-import { read, write } from './place.js';
+import { read, ruleSaver } from './place.js';
 
 const SHOWN = ['ID', 'Priority', 'Prefix', 'Filter', 'Status', 'Destination', 'DeleteMarkerReplication', 'ExistingObjectReplication'];
 const child = (node, name) => [...node.children].find(c => c.tagName === name);
 const others = (node, names) => [...node.children].filter(c => !names.includes(c.tagName)).map(c => pretty(c));
 const isEnabled = node => text(node, 'Status')?.trim() === 'Enabled';
 const status = isOn => element('Status', isOn ? 'Enabled' : 'Disabled');
-
-const isSame = (a, b) => a.id === b.id && a.priority === b.priority;
 
 function placeOf(arn) {
   const fields = arn.split(':'), [bucket, target = ''] = fields[1] === 'aws' ? fields[5].split('/').reverse() : [fields[5], fields[4]];
@@ -25,6 +23,7 @@ function placeOf(arn) {
 function ruleOf(node, index) {
   const isLegacy = !child(node, 'Filter'), destination = child(node, 'Destination'), arn = text(destination, 'Bucket');
   return {
+    node,
     id: text(node, 'ID'),
     priority: isLegacy ? index + 1 : +(text(node, 'Priority') ?? 0),
     isOn: child(node, 'Status').textContent.trim() === 'Enabled',
@@ -52,23 +51,26 @@ const sentences = rule => [
   rule.deletes ? 'Permanent deletions are replicated.' : rule.markers ? 'Deleting a file also marks its copy as deleted.' : 'Deleting a file keeps its copy.',
 ];
 
-async function askRule({ admin }, list, rule, save) {
+const rulesOf = xml => all(xml, 'Rule').map(ruleOf);
+const documentOf = (list, xml) => (list.length ? element('ReplicationConfiguration', [element('Role', text(xml, 'Role') ?? ''), ...list.map(written)]) : undefined);
+
+async function askRule({ admin }, rule, save) {
   const { targets } = await admin('GET', '/admin/replication/targets');
-  const priority = Math.max(0, ...list.map(r => r.priority)) + 1;
-  const old = rule ?? { priority, isOn: true, prefix: '', tags: [], markers: false, existing: true, target: '', rest: [], destinationRest: [] };
+  const old = rule ?? { isOn: true, prefix: '', tags: [], markers: false, existing: true, target: '', rest: [], destinationRest: [] };
   const names = new Set(['', old.target, ...targets.map(target => target.name)]);
   const server = select([...names].map(name => [name, name || 'This server']), old.target);
   const bucket = input({ value: old.bucket, required: true, autofocus: true }), prefix = input({ value: old.prefix, placeholder: 'All files' });
   const [existing, markers, isOn] = [old.existing, old.markers, old.isOn].map(checked => h('input', { checked }));
-  const send = async () => {
+  const make = list => {
+    const priority = old.priority ?? Math.max(0, ...list.map(r => r.priority)) + 1;
+
     // All rules must spell a destination's ARN the same way.
     const [target, name] = [server.value, bucket.value.trim()];
     const arn = list.find(r => r.target === target && r.bucket === name)?.arn ?? `arn:aws:s3:::${target && `${target}/`}${name}`;
-    const made = { ...old, id: old.id ?? `${name}-${priority}`, arn, prefix: prefix.value, existing: existing.checked, markers: markers.checked, isOn: isOn.checked };
-    return save(rules => (rule ? rules.map(r => (isSame(r, rule) ? made : r)) : [...rules, made]));
+    return { ...old, priority, id: old.id ?? `${name}-${priority}`, arn, prefix: prefix.value, existing: existing.checked, markers: markers.checked, isOn: isOn.checked };
   };
   return ask(
-    { title: rule ? 'Edit replication rule' : 'New replication rule', action: 'Save', send },
+    { title: rule ? 'Edit replication rule' : 'New replication rule', action: 'Save', send: () => save(rule, make) },
     field('Destination server', server, 'Add other servers with "bleepstore replication target add".'),
     field('Destination bucket', bucket, rule ? 'Changes that have not reached the current destination are not sent if you change it.' : 'Both buckets need versioning.'),
     field('Key prefix', prefix),
@@ -82,24 +84,22 @@ export const rules = (context, bucket) =>
   line('Rules', context.signal, async () => {
     // Temporary credentials cannot store rules, because replication acts as their author.
     const s3 = new S3({ keys: () => context.session.signingKey('Re-enter your secret key to change replication rules.') }, context.settings);
-    const place = { s3, bucket, signal: context.signal }, list = all((await read(place, 'replication'))?.xml, 'Rule').map(ruleOf);
-    const save = async change => {
-      // The rules may have changed since they were displayed.
-      const xml = (await read({ s3, bucket }, 'replication'))?.xml, rules = change(all(xml, 'Rule').map(ruleOf));
-      await write(place, 'replication', rules.length ? element('ReplicationConfiguration', [element('Role', text(xml, 'Role') ?? ''), ...rules.map(written)]) : undefined);
-      context.refresh();
-      return true;
+    const place = { s3, bucket, signal: context.signal }, seen = await read(place, 'replication'), list = rulesOf(seen?.xml);
+    const save = async (old, make) => {
+      const isSaved = await ruleSaver(place, 'replication', { rulesOf, documentOf }, seen)(old, make);
+      if (isSaved) context.refresh();
+      return isSaved;
     };
     const remove = rule => confirm({
-      title: 'Remove this rule?', action: 'Remove', send: () => save(rules => rules.filter(r => !isSame(r, rule))),
+      title: 'Remove this rule?', action: 'Remove', send: () => save(rule),
       text: 'Existing copies are kept. If no other rule has this destination, changes that have not reached it are never sent.',
     });
     return {
       text: 'A rule copies this bucket’s files to another bucket or site in the background.',
-      actions: [['Add a rule', () => askRule(context, list, undefined, save)]],
+      actions: [['Add a rule', () => askRule(context, undefined, save)]],
       more: list.length > 0 && entries(list.map(rule => ({
         title: rule.id, badge: rule.isOn ? undefined : badge('Off'), text: sentences(rule),
-        actions: [['Change', 'edit', () => askRule(context, list, rule, save)], ['Remove', 'trash', () => remove(rule)]],
+        actions: [['Change', 'edit', () => askRule(context, rule, save)], ['Remove', 'trash', () => remove(rule)]],
       })), () => {}),
     };
   });

@@ -1,10 +1,11 @@
 // Modal dialogs. The browser traps and restores focus.
 import { h, tool } from './dom.js';
+import { visible } from './format.js';
 import { field, form, input } from './forms.js';
 
 /** Opens a dialog and returns a function that closes it. `look` is '' (centered) or 'sheet' (side panel). `tools` go in the header. */
 export function open({ title, look = '', closed, tools }, ...children) {
-  const heading = h('h2', { id: 'dialog-title', tabindex: '-1' }, title);
+  const heading = h('h2', { id: 'dialog-title', tabindex: '-1' }, visible(title));
   const dialog = h('dialog', {
     class: look, 'aria-labelledby': 'dialog-title',
     onclose: () => { dialog.remove(); closed?.(); },

@@ -1,6 +1,6 @@
 // User-facing messages for API error codes.
 const words = {
-  AccessDenied: 'Access denied. Ask your administrator for permission.',
+  AccessDenied: 'Access denied. A policy or an access setting does not allow this.',
   AccountProblem: 'This account is disabled.',
   BucketAlreadyExists: 'That name is taken. Choose another one.',
   BucketAlreadyOwnedByYou: 'You already own a bucket with that name.',
@@ -10,7 +10,7 @@ const words = {
   InvalidAccessKeyId: 'Unknown access key. Check it for typos.',
   InvalidBucketName: 'Use 3 to 63 lowercase letters, digits and hyphens, such as holiday-photos.',
   InvalidClientTokenId: 'Unknown access key. Check it for typos.',
-  InvalidObjectState: 'The file is archived. Open it and choose Restore from archive first.',
+  InvalidObjectState: 'The file is archived. Choose Restore from archive first.',
   InvalidTag: 'A tag is too long or contains an invalid character.',
   KeyTooLongError: 'That name is too long.',
   MetadataTooLarge: 'Metadata must not exceed 2 KiB in total.',
@@ -18,8 +18,8 @@ const words = {
   NoSuchKey: 'File not found. It may have been deleted or moved.',
   NoSuchVersion: 'That version no longer exists.',
   NotFound: 'Item not found. It may have been deleted or moved.',
-  ProxyBodyLimit: 'A proxy rejected the upload as too large. Ask your administrator to raise its request size limit.',
-  QuotaExceeded: 'The bucket’s quota is too small for this upload. Delete files or previous versions, or ask your administrator to raise the quota.',
+  ProxyBodyLimit: 'A proxy rejected the upload as too large. Its request size limit must be raised.',
+  QuotaExceeded: 'The bucket’s quota is too small for this upload. Delete files or previous versions, or have the quota raised on the bucket’s Settings tab.',
   RequestTimeTooSkewed: 'This computer’s clock differs from the server’s by more than 15 minutes. Synchronize the clocks.',
   SignatureDoesNotMatch: 'The secret key is incorrect. A proxy that changes the Host header also causes this error.',
   SlowDown: 'The server is busy. Try again in a moment.',
@@ -31,6 +31,8 @@ const byStatus = { 0: 'Unreachable', 403: 'AccessDenied', 404: 'NotFound', 413: 
 
 /** Returns a user-facing message for an error. */
 export function explain(error) {
+  // The server names the policy or setting that denied a request, if the caller may know it.
+  if (error.code === 'AccessDenied' && error.message && !/^Access ?Denied\.?$/i.test(error.message)) return `Access denied. ${error.message}`;
   const known = words[error.code] ?? (error.status === undefined || error.message && error.code ? undefined : words[byStatus[error.status]]);
   return known ?? error.message ?? String(error);
 }

@@ -28,3 +28,12 @@ export function duration(seconds) {
 
 /** "1 file", "2,000 files". */
 export const count = (n, one, many = one + 's') => `${number(n)} ${n === 1 ? one : many}`;
+
+/** Formats a count that may be too low. */
+export const atLeast = (n, one) => (n > 0 ? `At least ${count(n, one)}` : 'Not counted yet');
+
+const INVISIBLE = /[\p{Cc}\p{Noncharacter_Code_Point}\u200b\u2028-\u202e\u2066-\u2069\ufeff]/gu;
+const escapeOf = c => ({ '\t': '\\t', '\n': '\\n', '\r': '\\r' })[c] ?? `\\u${c.codePointAt(0).toString(16).padStart(4, '0')}`;
+
+/** Spells out a name's invisible characters and outer spaces, so that different names look different. */
+export const visible = name => name.replace(INVISIBLE, escapeOf).replace(/^ +| +$/g, spaces => '␣'.repeat(spaces.length));

@@ -1,6 +1,6 @@
 // HTTP requests with UTF-8 headers. Uses XMLHttpRequest because fetch does not report upload progress.
 import { fail } from './notices.js';
-import { text as textOf } from './xml.js';
+import { parse, text as textOf } from './xml.js';
 
 export class RequestError extends Error {
   constructor(status, code, message) {
@@ -41,14 +41,10 @@ export function request({ method, url, headers, body, progress, signal, asText }
     [resolve, reject] = [end(resolve), end(reject)];
     xhr.open(method, url);
     for (const [name, value] of Object.entries(headers)) xhr.setRequestHeader(name, toHeader(value));
-    xhr.onreadystatechange = () => {
-      // Parsing an empty body would produce a parser error document.
-      const hasXml = method !== 'HEAD' && xhr.status !== 204 && /xml/.test(xhr.getResponseHeader('Content-Type'));
-      if (xhr.readyState === 2 && hasXml && !(asText && xhr.status < 300)) xhr.responseType = 'document';
-    };
     if (progress) xhr.upload.onprogress = e => progress(e.loaded);
     xhr.onload = () => {
-      const isXml = xhr.responseType === 'document', xml = isXml ? xhr.response : undefined, text = isXml ? undefined : xhr.responseText;
+      const isXml = !!xhr.responseText && /xml/.test(xhr.getResponseHeader('Content-Type')) && !(asText && xhr.status < 300);
+      const xml = isXml ? documentOf(xhr) : undefined, text = isXml ? undefined : xhr.responseText;
       const json = text && /json/.test(xhr.getResponseHeader('Content-Type')) ? parsed(text) : undefined;
       if (xhr.status >= 200 && xhr.status < 300 && xml?.documentElement?.tagName !== 'Error') {
         const received = headersOf(xhr);
@@ -64,6 +60,9 @@ export function request({ method, url, headers, body, progress, signal, asText }
     xhr.send(body ?? null);
   });
 }
+
+// The browser's parser rejects the references with which S3 writes control characters in keys.
+const documentOf = xhr => (/&#x(1?[\dA-F]|FFF[EF]);/i.test(xhr.responseText) ? parse(xhr.responseText) : xhr.responseXML);
 
 function parsed(text) {
   try { return JSON.parse(text); } catch { return undefined; }

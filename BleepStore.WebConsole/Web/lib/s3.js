@@ -1,6 +1,6 @@
 // The console's S3 client.
 import { request, withRetries } from './http.js';
-import { endpoint, home } from './session.js';
+import { adminRequest, endpoint, home } from './session.js';
 import { base64, encode, presigned, sha256, signed } from './sign.js';
 import { all, decoded, element, text } from './xml.js';
 
@@ -51,7 +51,10 @@ export class S3 {
     const query = { 'list-type': 2, delimiter: delimiter || undefined, prefix, 'encoding-type': 'url', 'continuation-token': token, 'max-keys': max };
     const { xml } = await this.read({ bucket, query, signal });
     const folders = all(xml, 'CommonPrefixes').map(p => ({ isFolder: true, key: decoded(text(p, 'Prefix')) }));
-    const objects = all(xml, 'Contents').map(o => ({ key: decoded(text(o, 'Key')), size: +text(o, 'Size'), modified: text(o, 'LastModified'), etag: text(o, 'ETag') }));
+    const objects = all(xml, 'Contents').map(o => ({
+      key: decoded(text(o, 'Key')), size: +text(o, 'Size'), modified: text(o, 'LastModified'), etag: text(o, 'ETag'),
+      storageClass: text(o, 'StorageClass'),
+    }));
     return { rows: [...folders, ...objects], next: text(xml, 'NextContinuationToken') };
   }
 
@@ -72,7 +75,7 @@ export class S3 {
       n.tagName === 'CommonPrefixes' ? [{ isFolder: true, key: decoded(text(n, 'Prefix')) }]
       : n.tagName === 'Version' || n.tagName === 'DeleteMarker' ? [{
           key: decoded(text(n, 'Key')), size: +(text(n, 'Size') ?? 0), modified: text(n, 'LastModified'), version: text(n, 'VersionId'),
-          isLatest: text(n, 'IsLatest') === 'true', isMarker: n.tagName === 'DeleteMarker', etag: text(n, 'ETag'),
+          isLatest: text(n, 'IsLatest') === 'true', isMarker: n.tagName === 'DeleteMarker', etag: text(n, 'ETag'), storageClass: text(n, 'StorageClass'),
         }] : []);
     const next = text(xml, 'NextKeyMarker');
     return { rows: [...rows.filter(r => r.isFolder), ...rows.filter(r => !r.isFolder)], next: next === undefined ? undefined : { key: decoded(next), version: text(xml, 'NextVersionIdMarker') } };
@@ -159,7 +162,20 @@ export class S3 {
 
   /** Returns an object's response headers, keyed by lowercase name. */
   async head(bucket, key, version, signal) {
-    return (await withRetries(() => this.send('HEAD', { bucket, key, query: { versionId: version }, signal }), { tries: 3, signal })).headers;
+    const file = { bucket, key, query: { versionId: version }, signal };
+    try {
+      return (await withRetries(() => this.send('HEAD', file), { tries: 3, signal })).headers;
+    } catch (e) {
+      // A HEAD response has no body, so only a GET reveals the reason for a denial.
+      if (e.status === 403) await this.send('GET', { ...file, headers: { range: 'bytes=0-0' }, asText: true });
+      throw e;
+    }
+  }
+
+  /** Returns { public, archived } for each of up to 50 files, or {} for a file that the user cannot read. */
+  async marks(bucket, files, signal) {
+    const body = files.map(({ key, version }) => ({ key, version }));
+    return withRetries(async () => adminRequest(await this.#session.keys(), 'POST', '/console/file-marks', { query: { bucket }, body, signal }), { tries: 3, signal });
   }
 
   copy(source, bucket, key, headers = {}, signal) {

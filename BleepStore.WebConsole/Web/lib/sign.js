@@ -58,6 +58,14 @@ export const encode = text => encodeURIComponent(text).replace(/[!'()*]/g, c => 
 const queryOf = pairs => Object.entries(pairs).filter(([, v]) => v !== undefined && v !== null)
   .map(([k, v]) => [encode(k), encode(String(v))]).sort(([a], [b]) => (a < b ? -1 : 1)).map(p => p.join('=')).join('&');
 
+// Browsers remove "." and ".." segments from a URL. Encoding the key's slashes hides them, and does not change the signature.
+function urlPathOf(path) {
+  if (!/\/\.\.?(\/|$)/.test(path)) return path;
+  const [, bucket, ...segments] = path.split('/'), key = segments.join('%2F');
+  if (key === '.' || key === '..') throw new Error(`A browser cannot request a file named “${key}”. Use an S3 client instead.`);
+  return `/${bucket}/${key}`;
+}
+
 /** The server's time. Signing with it avoids clock skew errors when the local clock is wrong. */
 export const clock = { ahead: 0, now: () => new Date(Date.now() + clock.ahead) };
 
@@ -80,7 +88,7 @@ export function signed(keys, { method, endpoint, path = '/', query = {}, headers
   const names = toSign.map(([k]) => k).join(';');
   const canonical = [method, path, search, ...toSign.map(p => p.join(':')), '', names, hash].join('\n');
   all.authorization = `AWS4-HMAC-SHA256 Credential=${keys.id}/${scope.parts.join('/')}, SignedHeaders=${names}, Signature=${signature(keys.secret, scope, canonical)}`;
-  return { url: endpoint + path + (search && '?' + search), headers: all };
+  return { url: endpoint + urlPathOf(path) + (search && '?' + search), headers: all };
 }
 
 /** Returns a presigned URL. */
@@ -91,5 +99,5 @@ export function presigned(keys, { method = 'GET', endpoint, path, query = {}, se
     'X-Amz-Expires': seconds, 'X-Amz-SignedHeaders': 'host', 'X-Amz-Security-Token': keys.token,
   });
   const canonical = [method, path, search, 'host:' + new URL(endpoint).host, '', 'host', 'UNSIGNED-PAYLOAD'].join('\n');
-  return `${endpoint}${path}?${search}&X-Amz-Signature=${signature(keys.secret, scope, canonical)}`;
+  return `${endpoint}${urlPathOf(path)}?${search}&X-Amz-Signature=${signature(keys.secret, scope, canonical)}`;
 }

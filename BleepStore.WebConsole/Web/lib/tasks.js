@@ -1,14 +1,14 @@
 // Background uploads, copies and deletes that continue across navigation. A tray shows each task's progress and a stop button.
 import { button, fill, h, icon, tool } from './dom.js';
 import { explain, isAbort } from './errors.js';
-import { duration } from './format.js';
+import { count, duration, number, visible } from './format.js';
 
 const tasks = [], list = h('ul'), title = h('h2'), clear = tool('Close', 'close', () => { tasks.splice(0, tasks.length, ...tasks.filter(isBusy)); draw(); });
 const fold = tool('Show less', 'down', () => { const isFolded = tray.classList.toggle('folded'); fold.setAttribute('aria-expanded', String(!isFolded)); }, { 'aria-expanded': 'true' });
 const tray = h('section', { class: 'tray', 'aria-label': 'Progress', hidden: true }, h('header', {}, title, fold, clear), list);
 const told = h('div', { class: 'unseen', role: 'status' });
 let isDrawn = true, leaving;
-const LEAVES_AFTER = 20_000;
+const LEAVES_AFTER = 20_000, MOST_FAULTS = 100;
 
 const isBusy = task => task.state === 'running';
 export const hasRunningTasks = () => tasks.some(isBusy);
@@ -28,7 +28,7 @@ export const place = () => [tray, told];
 export function run(title, picture, work) {
   const stop = new AbortController();
   const task = {
-    title, picture, state: 'running', done: 0, total: 0, text: '', faults: [], signal: stop.signal, began: performance.now(), cancel: () => stop.abort(),
+    title: visible(title), picture, state: 'running', done: 0, total: 0, text: '', faults: [], signal: stop.signal, began: performance.now(), cancel: () => stop.abort(),
     progress(done, total = task.total) { Object.assign(task, { done, total, isWaiting: false }); changed(); },
     say(text) { task.text = text; changed(); },
     waits(text) { Object.assign(task, { text, isWaiting: true }); changed(); },
@@ -62,12 +62,13 @@ function draw() {
   isDrawn = true;
   const busy = tasks.filter(isBusy).length;
   tray.hidden = tasks.length === 0;
-  title.textContent = busy ? `${busy} running` : 'Done';
+  const failed = tasks.filter(t => t.state === 'failed' || t.faults.length > 0).length;
+  title.textContent = busy ? `${busy} running` : failed ? `${count(failed, 'task')} had errors` : tasks.some(t => t.state === 'stopped') ? 'Stopped' : 'Done';
   clear.hidden = busy > 0;
 
   // Hide the tray after a delay if no task failed.
   clearTimeout(leaving);
-  if (!busy && tasks.length && tasks.every(t => t.state !== 'failed')) leaving = setTimeout(() => { if (!tray.matches(':hover, :focus-within')) { tasks.length = 0; draw(); } }, LEAVES_AFTER);
+  if (!busy && tasks.length && !failed) leaving = setTimeout(() => { if (!tray.matches(':hover, :focus-within')) { tasks.length = 0; draw(); } }, LEAVES_AFTER);
 
   // Reuse elements so that buttons keep their position and focus.
   const wanted = tasks.slice(0, 50);
@@ -89,8 +90,9 @@ function line(task) {
     fill(picture, icon({ done: 'check', failed: 'alert', stopped: 'close' }[task.state] ?? task.picture));
     fill(act, isBusy(task) ? tool(`Stop: ${task.title}`, 'close', task.cancel) : task.retry && task.state !== 'done' && button('Try again', () => { const { retry } = task; task.retry = undefined; tasks.splice(tasks.indexOf(task), 1); retry(); }));
     bar.hidden = !isBusy(task);
-    fill(faults, task.faults.length > 0 && h('details', {}, h('summary', {}, `${task.faults.length} failed`),
-      h('ul', {}, task.faults.slice(0, 100).map(([name, reason]) => h('li', {}, h('b', {}, name), ' ', reason)))));
+    fill(faults, task.faults.length > 0 && h('details', {}, h('summary', {}, `${number(task.faults.length)} failed`),
+      h('ul', {}, task.faults.slice(0, MOST_FAULTS).map(([name, reason]) => h('li', {}, h('b', {}, visible(name)), ' ', reason)),
+        task.faults.length > MOST_FAULTS && h('li', { class: 'soft' }, `And ${number(task.faults.length - MOST_FAULTS)} more.`))));
     task.drawn = task.state;
   }
   if (task.total) bar.value = task.done / task.total; else bar.removeAttribute('value');

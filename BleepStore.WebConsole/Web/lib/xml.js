@@ -1,10 +1,13 @@
 // Reads and writes S3 XML documents. All text is escaped on output.
-const escapes = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;', '\r': '&#13;' };
+const escapes = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' };
+
+/** Escapes text. Keys can contain characters that XML 1.0 forbids, which S3 accepts as character references. */
+export const escaped = value => value.replace(/[&<>"\0-\x08\x0b-\x1f\ufffe\uffff]/g, c => escapes[c] ?? `&#${c.charCodeAt(0)};`);
 
 /** Builds an element from text or child elements. Undefined content omits the element. */
 export function element(name, content) {
   if (content === undefined || content === null) return new Markup('');
-  const inner = Array.isArray(content) ? content.map(String).join('') : content instanceof Markup ? content : String(content).replace(/[&<>"\r]/g, c => escapes[c]);
+  const inner = Array.isArray(content) ? content.map(String).join('') : content instanceof Markup ? content : escaped(String(content));
   return new Markup(`<${name}>${inner}</${name}>`);
 }
 
@@ -17,7 +20,7 @@ const TOKENS = /<!--[^]*?-->|<!\[CDATA\[([^]*?)\]\]>|<(\/?)(?:[\w.-]+:)?([A-Za-z
 const entities = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
 const unescaped = value => value.replace(/&(?:(amp|lt|gt|quot|apos)|#(x[\da-fA-F]{1,5}|\d{1,6}));/g, (_, name, code) => entities[name] ?? String.fromCodePoint(+`0${code}`));
 
-/** Reads the elements and text of a typed document, without validating it. The page's Trusted Types policy forbids DOMParser. */
+/** Reads the elements and text of a document, without validating it. The page's Trusted Types policy forbids DOMParser. */
 export function parse(source) {
   const xml = document.implementation.createDocument(null, 'root'), open = [xml.documentElement];
   for (const [, literal, isEnd, name, isEmpty, words] of source.matchAll(TOKENS)) {
@@ -28,6 +31,7 @@ export function parse(source) {
       if (!isEmpty) open.push(node);
     }
   }
+  if (open[0].childElementCount === 1) open[0].replaceWith(open[0].firstElementChild);
   return xml;
 }
 

@@ -2,7 +2,7 @@
 import { ask, askText, confirm } from '../lib/dialogs.js';
 import { fill, h, icon } from '../lib/dom.js';
 import { explain } from '../lib/errors.js';
-import { count, number } from '../lib/format.js';
+import { count, number, visible } from '../lib/format.js';
 import { field, select } from '../lib/forms.js';
 import { attempt, say } from '../lib/notices.js';
 import { run } from '../lib/tasks.js';
@@ -12,10 +12,14 @@ import { restore as restoreItems, restoreWhere } from './restore.js';
 const CONCURRENT_COPIES = 4, MAX_UNDO_MARKERS = 5000;
 
 export const nameOf = item => item.key.replace(/\/$/, '').split('/').pop();
-const describe = items => items.length === 1 ? nameOf(items[0]) : count(items.length, 'item');
+
+/** The name to display. A key with two slashes in a row has a folder without a name. */
+export const labelOf = item => visible(nameOf(item)) || '(no name)';
+const describe = items => items.length === 1 ? labelOf(items[0]) : count(items.length, 'item');
 
 /** Deletes files and folders. Offers undo in a versioned bucket, and asks for confirmation if versioning is off or unknown. */
-export const remove = attempt(async (s3, bucket, items, { isVersioned, changed }) => {
+export const remove = attempt(async (s3, bucket, items, { checkVersioning, changed }) => {
+  const isVersioned = await checkVersioning();
   const note = items.some(i => i.isFolder) ? 'Folders are deleted with everything in them. ' : '';
   if (!isVersioned && !await confirm({ title: `Delete ${describe(items)}?`, text: `${note}${isVersioned === false ? 'Versioning is off, so this cannot be undone.' : 'You may not be able to undo this.'}`, action: 'Delete' })) return;
   const markers = [];
@@ -57,7 +61,7 @@ async function requireUnusedName(s3, bucket, key) {
   if (rows.some(r => r.key === key || key.endsWith('/'))) throw new Error('That name is taken. Choose another one.');
 }
 
-/** Prompts for a destination folder, then copies or isMove the items. */
+/** Prompts for a destination folder, then copies or moves the items. */
 export async function copyOrMove(s3, bucket, prefix, items, isMove, { changed }) {
   const verb = isMove ? 'Move' : 'Copy';
   let place = { bucket, prefix };
@@ -87,7 +91,7 @@ async function folderPicker(s3, start, chosen) {
     const line = (label, iconName, act) => h('button', { type: 'button', onclick: act }, icon(iconName), h('span', { class: 'cut' }, label));
     const enter = (label, iconName, to) => line(label, iconName, async () => { await go(bucket, to); list.firstElementChild.focus(); });
     const { rows } = await s3.browse(bucket, prefix).catch(() => ({ rows: [] }));
-    fill(list, prefix && enter('Up', 'up', prefix.replace(/[^/]*\/$/, '')), rows.filter(r => r.isFolder).map(r => enter(nameOf(r), 'folder', r.key)),
+    fill(list, prefix && enter('Up', 'up', prefix.replace(/[^/]*\/$/, '')), rows.filter(r => r.isFolder).map(r => enter(labelOf(r), 'folder', r.key)),
       line('New folder', 'plus', () => askFolder(name => go(bucket, prefix + name))));
   };
   await go(start.bucket, start.prefix);
@@ -111,7 +115,9 @@ function transfer(s3, bucket, items, { bucket: target, keyOf, isMove, title, cha
           } catch (e) { task.signal.throwIfAborted(); task.faults.push([object.key, explain(e)]); }
         }
       }));
-      if (isMove && copied.length) task.faults.push(...(await s3.remove(bucket, copied)).map(r => [r.key, `Copied, but failed to delete the original: ${explain(r)}`]));
+      const errors = isMove ? await s3.remove(bucket, copied) : [];
+      task.faults.push(...errors.map(r => [r.key, `Copied, but failed to delete the original: ${explain(r)}`]));
+      done -= errors.length;
     }
     return `${count(done, 'file')} ${isMove ? 'moved' : 'copied'}`;
   });

@@ -1,4 +1,5 @@
 // Server-side copies that keep the attributes which CopyObject would otherwise reset.
+import { explain } from '../lib/errors.js';
 import { all, text } from '../lib/xml.js';
 
 const MAX_SINGLE_COPY = 5 * 2 ** 30, PART_SIZE = 2 ** 30;
@@ -35,7 +36,7 @@ export async function copyObject(s3, source, target, { isMove, isNew, metadata, 
     else await s3.copy(source, target.bucket, target.key, { ...metadata && { ...metadata, 'x-amz-metadata-directive': 'REPLACE' }, ...attributes, ...sourceCondition, ...targetCondition }, signal);
   } catch (e) {
     if (e.status === 412) throw new Error('The file changed during the copy, or the destination already exists.');
-    if (e.code === 'AccessDenied' && Object.keys(protection).length) throw new Error('Access denied. Keeping this file’s ACL, retention or legal hold requires permission to set them.');
+    if (e.code === 'AccessDenied' && Object.keys(protection).length) throw new Error(`${explain(e).replace(/\.?$/, '.')} Keeping this file’s ACL, retention or legal hold requires permission to set them.`);
     throw e;
   }
   return current.etag;

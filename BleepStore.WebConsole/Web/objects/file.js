@@ -2,8 +2,9 @@
 import { ask, confirm, open } from '../lib/dialogs.js';
 import { button, fill, h, menu, tool } from '../lib/dom.js';
 import { download } from '../lib/download.js';
+import { onConflict, pairsText, saveEdit } from '../lib/edits.js';
 import { explain, isAbort } from '../lib/errors.js';
-import { bytes, date, number } from '../lib/format.js';
+import { bytes, date, number, visible } from '../lib/format.js';
 import { check, field, input, select } from '../lib/forms.js';
 import { attempt, fail, say } from '../lib/notices.js';
 import { pairs } from '../panels/fields.js';
@@ -15,13 +16,13 @@ import { share } from './share.js';
 
 /** Downloads a file. Sends HEAD first, because errors in the download frame would be invisible. */
 export const save = attempt(async (s3, bucket, item) => {
-  if (isArchived(await s3.head(bucket, item.key, item.version))) throw new Error(explain({ code: 'InvalidObjectState' }));
+  if (await isArchived(s3, bucket, item, await s3.head(bucket, item.key, item.version))) throw new Error(explain({ code: 'InvalidObjectState' }));
   download(await s3.link(bucket, item.key, { version: item.version, name: nameOf(item) }));
 });
 
 /**
  * Opens the details panel.
- * @param place  { s3, bucket, prefix, isVersioned, hasLock, changed }
+ * @param place  { s3, bucket, prefix, isVersioned, checkVersioning, hasLock, may, changed }
  * @param step   offset => the file at that offset from this one in the list
  */
 export function openFile(place, item, step = () => undefined) {
@@ -30,6 +31,7 @@ export function openFile(place, item, step = () => undefined) {
   const tools = [['Previous file', 'left', -1], ['Next file', 'right', 1]].map(([label, iconName, by]) => (step(by) || step(-by)) && tool(label, iconName, () => go(by), { disabled: !step(by) }));
   const close = open({ title: nameOf(item), look: 'sheet', closed: () => stop.abort(), tools }, body);
   const reload = () => show(item).catch(fail);
+  onConflict(reload, stop.signal);
   const show = async item => {
     const headers = await s3.head(bucket, item.key, item.version, stop.signal), full = { ...item, size: +headers['content-length'], modified: headers['last-modified'] };
     const closing = { ...place, changed: () => { close(); place.changed(); } };
@@ -39,9 +41,9 @@ export function openFile(place, item, step = () => undefined) {
       may('DeleteObject') && ['Move to…', 'move', () => copyOrMove(s3, bucket, place.prefix, [item], true, closing)],
       may('DeleteObject') && ['Delete', 'trash', () => remove(s3, bucket, [item], closing), 'danger'],
     ]), { 'aria-haspopup': 'menu' });
-    fill(body, isArchived(headers) ? archivedNotice(place, item, reload) : preview(s3, bucket, full, headers['content-type'], stop.signal),
+    fill(body, await isArchived(s3, bucket, item, headers) ? archivedNotice(place, item, reload) : preview(s3, bucket, full, headers['content-type'], stop.signal),
       h('div', { class: 'actions' }, button('Download', () => save(s3, bucket, item), { icon: 'download', look: 'main' }), button('Share', () => share(s3, bucket, item), { icon: 'link' }), !item.version && more),
-      properties(full, headers, bucket), metadata(place, full, headers, reload), may('GetObjectTagging') && tags(place, item, stop.signal, reload),
+      properties(full, headers, bucket), metadata(place, full, headers, reload), may('GetObjectTagging') && tags(place, item, headers, stop.signal, reload),
       place.hasLock && protection(place, item, headers, reload), (place.isVersioned || headers['x-amz-version-id']) && !item.version && may('ListObjectVersions') && versions(place, item, stop.signal));
   };
   body.closest('dialog').addEventListener('keydown', e => {
@@ -55,9 +57,12 @@ export function openFile(place, item, step = () => undefined) {
 const section = (title, isOpen, ...children) => h('details', { class: 'part', open: isOpen }, h('summary', {}, title), ...children);
 const facts = pairs => h('dl', {}, pairs.filter(([, value]) => value).map(([name, value]) => [h('dt', {}, name), h('dd', {}, value)]));
 
+// An edit is also outdated if the file has been replaced.
+const editedText = (headers, edited) => pairsText([['Entity tag', headers.etag], ['Version', headers['x-amz-version-id']], ...edited]);
+
 const properties = (item, headers, bucket) => section('Properties', true, facts([
   ['Size', `${bytes(item.size)} (${number(item.size)} bytes)`], ['Modified', date(item.modified)], ['Type', headers['content-type']],
-  ['Address', `s3://${bucket}/${item.key}`], ['Version', headers['x-amz-version-id']], ['Entity tag', headers.etag?.replaceAll('"', '')],
+  ['Address', visible(`s3://${bucket}/${item.key}`)], ['Version', headers['x-amz-version-id']], ['Entity tag', headers.etag?.replaceAll('"', '')],
   ['Encryption', { AES256: 'SSE-S3', 'aws:kms': 'SSE-KMS' }[headers['x-amz-server-side-encryption']]],
   ['Storage class', headers['x-amz-storage-class']], ['Restored until', date(restoredUntil(headers))],
   ['Expires', /expiry-date="([^"]+)"/.exec(headers['x-amz-expiration'])?.[1]],
@@ -67,28 +72,32 @@ function metadata({ s3, bucket, may, changed }, item, headers, reload) {
   const userMetadata = Object.entries(headers).filter(([k]) => k.startsWith('x-amz-meta-')).map(([k, v]) => [k.slice(11), v]);
   const edit = attempt(async () => {
     const type = input({ value: headers['content-type'], required: true }), cache = input({ value: headers['cache-control'] }), lines = pairs(userMetadata, ['Name', 'Value']);
+    const write = current => {
+      const kept = Object.fromEntries(Object.entries(metadataOf(current)).filter(([k]) => !k.startsWith('x-amz-meta-')));
+      const meta = lines.read().map(([k, v]) => [`x-amz-meta-${k.trim().toLowerCase()}`, v]);
+      const replaced = { ...kept, 'content-type': type.value, ...Object.fromEntries(meta) };
+      if (cache.value) replaced['cache-control'] = cache.value; else delete replaced['cache-control'];
+      return copyObject(s3, { bucket, key: item.key }, { bucket, key: item.key }, { isMove: true, metadata: replaced });
+    };
     const done = await ask({
       title: 'Edit metadata', action: 'Save',
-      send: async () => {
-        const kept = Object.fromEntries(Object.entries(metadataOf(headers)).filter(([k]) => !k.startsWith('x-amz-meta-')));
-        const meta = lines.read().map(([k, v]) => [`x-amz-meta-${k.trim().toLowerCase()}`, v]);
-        const replaced = { ...kept, 'content-type': type.value, ...Object.fromEntries(meta) };
-        if (cache.value) replaced['cache-control'] = cache.value; else delete replaced['cache-control'];
-        await copyObject(s3, { bucket, key: item.key }, { bucket, key: item.key }, { isMove: true, metadata: replaced });
-        return true;
-      },
+      send: () => saveEdit({ seen: headers, read: () => s3.head(bucket, item.key), textOf: file => editedText(file, Object.entries(metadataOf(file))), write }),
     }, field('Type', type, 'The content type, such as image/png or text/plain.'), field('Cache control', cache, 'How long browsers may cache the file, such as max-age=3600.'), lines.element);
     if (done) { say('Metadata saved'); changed(); reload(); }
   });
   return section(`Metadata${userMetadata.length ? ` (${userMetadata.length})` : ''}`, userMetadata.length > 0, userMetadata.length ? facts(userMetadata) : h('p', { class: 'soft' }, 'None.'), !item.version && may('PutObject') && button('Edit metadata', edit, { icon: 'edit' }));
 }
 
-function tags({ s3, bucket, may }, item, signal, reload) {
+function tags({ s3, bucket, may }, item, headers, signal, reload) {
   const box = h('div', { class: 'stack' }), part = section('Tags', true, box);
   s3.tags(bucket, item.key, item.version, signal).then(found => {
     const edit = attempt(async () => {
       const lines = pairs(found, ['Name', 'Value']);
-      const done = await ask({ title: 'Edit tags', action: 'Save', text: 'Add up to 10 tags. Lifecycle rules and policies can filter by tag.', send: async () => { await s3.putTags(bucket, item.key, item.version, lines.read()); return true; } }, lines.element);
+      const send = () => saveEdit({
+        seen: [headers, found], read: () => Promise.all([s3.head(bucket, item.key, item.version), s3.tags(bucket, item.key, item.version)]),
+        textOf: file => editedText(...file), write: () => s3.putTags(bucket, item.key, item.version, lines.read()),
+      });
+      const done = await ask({ title: 'Edit tags', action: 'Save', text: 'Add up to 10 tags. Lifecycle rules and policies can filter by tag.', send }, lines.element);
       if (done) { say('Tags saved'); reload(); }
     });
     fill(box, found.length ? h('ul', { class: 'labels' }, found.map(([k, v]) => h('li', { class: 'badge' }, v ? `${k}: ${v}` : k))) : h('p', { class: 'soft' }, 'None.'), may('PutObjectTagging') && h('div', {}, button('Edit tags', edit, { icon: 'tag' })));
@@ -108,12 +117,17 @@ function protection({ s3, bucket, may }, item, headers, reload) {
     const done = await ask({
       title: 'Protect this version', action: 'Save',
       send: async () => {
-        if (how.value !== (mode ?? '') || how.value && day.value !== until?.slice(0, 10)) {
-          if (how.value === 'COMPLIANCE' && !await confirm({ title: 'Apply compliance retention?', text: `Even administrators cannot delete this version until ${day.value}. This cannot be undone.`, action: 'Apply' })) return false;
-          await s3.putRetention(bucket, item.key, item.version, how.value, new Date(day.value), mode === 'GOVERNANCE');
-        }
-        if (hold.checked !== isHeld) await s3.putLegalHold(bucket, item.key, item.version, hold.checked);
-        return true;
+        const setsRetention = how.value !== (mode ?? '') || !!how.value && day.value !== until?.slice(0, 10), setsHold = hold.checked !== isHeld;
+        const warning = `Even administrators cannot delete this version until ${day.value}. This cannot be undone.`;
+        if (setsRetention && how.value === 'COMPLIANCE' && !await confirm({ title: 'Apply compliance retention?', text: warning, action: 'Apply' })) return false;
+        const edited = [...setsRetention ? ['mode', 'retain-until-date'] : [], ...setsHold ? ['legal-hold'] : []];
+        const write = async current => {
+          const version = current['x-amz-version-id'], bypass = current['x-amz-object-lock-mode'] === 'GOVERNANCE';
+          if (setsRetention) await s3.putRetention(bucket, item.key, version, how.value, new Date(day.value), bypass);
+          if (setsHold) await s3.putLegalHold(bucket, item.key, version, hold.checked);
+        };
+        const textOf = file => editedText(file, edited.map(name => [name, file[`x-amz-object-lock-${name}`]]));
+        return saveEdit({ seen: headers, read: () => s3.head(bucket, item.key, item.version), textOf, write });
       },
     }, check('Legal hold', hold), field('Retention mode', how), days);
     if (done) { say('Protection saved'); reload(); }

@@ -2,7 +2,7 @@
 import { ask, open } from '../lib/dialogs.js';
 import { button, fill, h } from '../lib/dom.js';
 import { explain, isAbort } from '../lib/errors.js';
-import { bytes, count, moment, number } from '../lib/format.js';
+import { bytes, count, moment, number, visible } from '../lib/format.js';
 import { check, field, input } from '../lib/forms.js';
 import { adminLines } from '../lib/session.js';
 import { clock } from '../lib/sign.js';
@@ -85,7 +85,7 @@ function preview({ counts, changes, problems, warnings, notes }, prefix) {
     warnings.map(text => h('p', { class: 'fault' }, text)),
     listed.length > 0 && h('ul', { class: 'changes', tabindex: '0', 'aria-label': 'Changes' },
       listed.map(change => h('li', {}, h('b', { class: `badge ${labels[change.action][1]}` }, labels[change.action][0]),
-        h('div', {}, change.key.slice(prefix.length) || change.key, change.reason && h('p', { class: 'hint' }, reasonOf(change))))),
+        h('div', {}, visible(change.key.slice(prefix.length) || change.key), change.reason && h('p', { class: 'hint' }, reasonOf(change))))),
       Math.max(changes.length, problems.length) === MOST_LISTED && h('li', { class: 'soft' }, `Only the first ${number(listed.length)} files are listed.`)),
     notes.map(text => h('p', { class: 'hint' }, text)),
   ];

@@ -2,7 +2,7 @@
 import { ask } from '../lib/dialogs.js';
 import { fill, h } from '../lib/dom.js';
 import { explain } from '../lib/errors.js';
-import { count, moment, number } from '../lib/format.js';
+import { count, moment, number, visible } from '../lib/format.js';
 import { attempt, say } from '../lib/notices.js';
 import { run } from '../lib/tasks.js';
 import { choices } from '../panels/fields.js';
@@ -96,7 +96,7 @@ export const restore = attempt(async (s3, bucket, items, options) => {
   const list = h('ul', { class: 'changes', tabindex: '0', 'aria-label': 'Files to restore' });
   const draw = scope => {
     const keys = items.flatMap(item => surveys.get(item).newest.filter(file => isIn(scope)(file, item)).map(file => file.key)).slice(0, MOST_LISTED).sort();
-    fill(list, keys.map(key => h('li', {}, key)), total(scope) > keys.length && h('li', { class: 'soft' }, `And ${number(total(scope) - keys.length)} more.`));
+    fill(list, keys.map(key => h('li', {}, visible(key))), total(scope) > keys.length && h('li', { class: 'soft' }, `And ${number(total(scope) - keys.length)} more.`));
   };
   const time = moment(1000 * Math.max(...[...surveys.values()].map(found => found.to ?? 0)));
   const scope = choices('Files', [

@@ -2,7 +2,7 @@
 import { open } from '../lib/dialogs.js';
 import { fill, h } from '../lib/dom.js';
 import { explain, isAbort } from '../lib/errors.js';
-import { bytes, count, number } from '../lib/format.js';
+import { bytes, count, number, visible } from '../lib/format.js';
 
 const MOST_SHOWN = 50;
 const KINDS = [['files', 'Current files'], ['versions', 'Old versions'], ['uploads', 'Unfinished uploads']];
@@ -38,7 +38,7 @@ function table(folders, enter) {
   const sorted = [...folders].sort((a, b) => sum(b[1]) - sum(a[1]));
   const total = rows => Object.fromEntries(KINDS.map(([kind]) => [kind, rows.reduce((size, [, usage]) => size + usage[kind], 0)]));
   const row = (name, usage) => h('tr', {}, h('th', { scope: 'row' }, name), KINDS.map(([kind]) => h('td', {}, bytes(usage[kind]))), h('td', {}, bytes(sum(usage))));
-  const link = name => h('a', { href: '#', onclick: e => { e.preventDefault(); enter(name); } }, name);
+  const link = name => h('a', { href: '#', onclick: e => { e.preventDefault(); enter(name); } }, visible(name));
   return h('div', { class: 'breakdown', tabindex: '0', role: 'group', 'aria-label': 'Space by folder' }, h('table', {},
     h('thead', {}, h('tr', {}, ['Folder', ...KINDS.map(([, title]) => title), 'Total'].map(title => h('th', { scope: 'col' }, title)))),
     h('tbody', {}, sorted.slice(0, MOST_SHOWN).map(([name, usage]) => row(name ? link(name) : 'Files at this level', usage)),

@@ -1,5 +1,5 @@
 // The form for creating a bucket.
-import { createKey, keyFields, showKey } from '../buckets/key.js';
+import { createKey, keyFields, requireFreeName, showKey } from '../buckets/key.js';
 import { h } from '../lib/dom.js';
 import { explain } from '../lib/errors.js';
 import { check, field, form, input, select } from '../lib/forms.js';
@@ -106,6 +106,8 @@ export const page = {
               location.hash = href('buckets');
             },
             send: async () => {
+              const choice = key && key.read();
+              await requireFreeName(context, choice?.name);
               await create(context, {
                 name: name.value,
                 versions: versions.checked,
@@ -113,7 +115,6 @@ export const page = {
                 ownership: ownership.value,
                 encryption: encryption.value,
               });
-              const choice = key && key.read();
               const made = choice && await createKey(context, name.value, choice).catch(e => fail(`${name.value} was created without a key: ${explain(e)}`));
               if (made) await showKey(context, name.value, made);
               location.hash = href('buckets/:bucket/objects/*prefix', { bucket: name.value });

@@ -1,9 +1,11 @@
 // The file browser for a bucket or folder.
 import { setVersions } from '../buckets/protection.js';
-import { askFolder, copyOrMove, nameOf, remove, rename, restore } from '../objects/actions.js';
+import { askFolder, copyOrMove, labelOf, nameOf, remove, rename, restore } from '../objects/actions.js';
 import { saveAll } from '../objects/archive.js';
+import { isArchiveClass, restoreArchived } from '../objects/archived.js';
 import { openFile, save } from '../objects/file.js';
 import { askTime, listAsOf, rewind } from '../objects/history.js';
+import { markDetails, marks } from '../objects/marks.js';
 import { kindOf } from '../objects/preview.js';
 import { askPublic } from '../objects/public.js';
 import { searchLoader } from '../objects/search.js';
@@ -11,7 +13,7 @@ import { share } from '../objects/share.js';
 import { showSpace } from '../objects/space.js';
 import { chosenFiles, discard, droppedFiles, interrupted, upload } from '../objects/uploads.js';
 import { button, fill, h, icon, menu, tool } from '../lib/dom.js';
-import { bytes, count, date, moment } from '../lib/format.js';
+import { bytes, count, date, moment, visible } from '../lib/format.js';
 import { Grid } from '../lib/grid.js';
 import { attempt } from '../lib/notices.js';
 import { heading } from '../lib/page.js';
@@ -21,6 +23,9 @@ const route = 'buckets/:bucket/objects/*prefix';
 
 // Keep the deleted files view, or the view of an earlier time, active while the user navigates within this bucket.
 let deletedIn, earlier;
+
+// A selected row that has never been visible has no marks.
+const archivedOf = items => items.filter(item => item.details?.archived ?? isArchiveClass(item.storageClass));
 
 export const page = {
   route,
@@ -36,17 +41,20 @@ export const page = {
     const isVersioned = versioning === undefined ? undefined : versioning === 'Enabled', changed = () => { if (!signal.aborted) grid.reload(); };
     const asOf = earlier?.bucket === bucket ? earlier.time : undefined;
     const mayWrite = !asOf && may('PutObject'), mayDelete = !asOf && may('DeleteObject'), mayRead = may('GetObject');
-    const place = { s3, bucket, prefix, isVersioned, hasLock, may, changed }, to = folder => href(route, { bucket, prefix: folder });
+
+    // Deleting and overwriting skip the confirmation only while versioning is on, and it may have been suspended since the page was loaded.
+    const checkVersioning = async () => isVersioned && s3.versioning(bucket).then(status => status === 'Enabled', () => undefined);
+    const place = { s3, bucket, prefix, isVersioned, checkVersioning, hasLock, may, changed }, to = folder => href(route, { bucket, prefix: folder });
     let showsDeleted = !asOf && deletedIn === bucket, filter = '';
     signal.addEventListener('abort', () => { if (!location.hash.startsWith(to(''))) deletedIn = earlier = undefined; });
     const showTime = time => { earlier = time && { bucket, time }; deletedIn = undefined; refresh(); };
     const chooseTime = async () => { const time = await askTime(asOf); if (time) showTime(time); };
     const download = items => (items.length === 1 && !items[0].isFolder ? save(s3, bucket, items[0]) : saveAll(s3, bucket, prefix, items, asOf));
 
-    const send = files => {
+    const send = async files => {
       if (!files.length) return;
       if (showsDeleted) deleted.click();
-      upload(s3, bucket, files, { replaces: isVersioned, landed: changed });
+      upload(s3, bucket, files, { replaces: await checkVersioning(), landed: changed });
     };
     const picker = attributes => h('input', { type: 'file', hidden: true, multiple: true, onchange: e => { send(chosenFiles(e.target.files, prefix)); e.target.value = ''; }, ...attributes });
     const files = picker({ 'aria-label': 'Files to upload' }), folder = picker({ webkitdirectory: true, 'aria-label': 'Folder to upload' });
@@ -57,9 +65,10 @@ export const page = {
       else if (!item.isMarker) openFile(place, item, step => { const all = grid.items.filter(i => !i.isFolder); return all[all.findIndex(i => i.key === item.key) + step]; });
     };
     const actions = (items, anchor) => {
-      const [item] = items, isOne = items.length === 1;
+      const [item] = items, isOne = items.length === 1, archived = archivedOf(items);
       menu(anchor, [
         isOne && ['Open', item.isFolder ? 'folder' : 'eye', () => open(item)],
+        archived.length > 0 && may('RestoreObject') && ['Restore from archive', 'history', () => restoreArchived(place, archived)],
         mayRead && ['Download', 'download', () => download(items)],
         mayRead && isOne && !item.isFolder && ['Share', 'link', () => share(s3, bucket, item)],
         !asOf && isOne && item.isFolder && may('PutBucketPolicy') && ['Public access…', 'link', () => askPublic(place, item.key, settings.s3)],
@@ -71,15 +80,15 @@ export const page = {
       ]);
     };
     const row = item => {
-      const name = nameOf(item), more = tool(`Actions for ${name}`, 'more', e => { e.stopPropagation(); actions([item], more); }, { 'aria-haspopup': 'menu', tabindex: '-1' });
-      const label = [icon(item.isFolder ? 'folder' : kindOf(item.key)), h('span', { title: name }, name)], where = item.key.slice(prefix.length, item.key.lastIndexOf(name));
-      if (where) label.push(h('small', { class: 'soft' }, where));
+      const name = labelOf(item), more = tool(`Actions for ${name}`, 'more', e => { e.stopPropagation(); actions([item], more); }, { 'aria-haspopup': 'menu', tabindex: '-1' });
+      const label = [icon(item.isFolder ? 'folder' : kindOf(item.key)), h('span', { title: name }, name)], where = item.key.slice(prefix.length, item.key.replace(/\/$/, '').length - nameOf(item).length);
+      if (where) label.push(h('small', { class: 'soft' }, visible(where)));
       return {
         look: item.isFolder ? 'folder' : '',
         cells: [
           item.isFolder ? h('a', { href: to(item.key), tabindex: '-1' }, label)
             : item.isMarker ? h('div', {}, label, h('b', { class: 'badge bad' }, 'Deleted')) : h('a', { href: '#', tabindex: '-1', onclick: e => { e.preventDefault(); open(item); } }, label),
-          item.isFolder || item.isMarker ? '' : bytes(item.size), date(item.modified),
+          marks(place, item), item.isFolder || item.isMarker ? '' : bytes(item.size), date(item.modified),
           showsDeleted ? mayWrite && mayDelete && button('Restore', () => restore(s3, bucket, [item], place), { tabindex: '-1' }) : more,
         ],
       };
@@ -91,8 +100,9 @@ export const page = {
     };
     let find;
     const grid = new Grid({
-      label: `Files in ${prefix || bucket}`, look: 'objects', name: nameOf, row, open, actions: (items, anchor) => showsDeleted || actions(items, anchor),
-      columns: [{ title: 'Name', look: 'name' }, { title: 'Size', look: 'number', sort: i => i.size }, { title: 'Modified', look: 'wide soft', sort: i => i.modified }, { label: 'Actions', look: 'acts' }],
+      label: `Files in ${prefix || bucket}`, look: 'objects', name: labelOf, details: markDetails(s3, bucket, signal), row, open, actions: (items, anchor) => showsDeleted || actions(items, anchor),
+      columns: [{ title: 'Name', look: 'name' }, { label: 'Status', look: 'marks', isDetail: true },
+        { title: 'Size', look: 'number', sort: i => i.size }, { title: 'Modified', look: 'wide soft', sort: i => i.modified }, { label: 'Actions', look: 'acts' }],
       keys: { Delete: items => mayDelete && !showsDeleted && remove(s3, bucket, items, place), F2: ([item]) => mayWrite && mayDelete && !showsDeleted && rename(s3, bucket, item, place) },
       load: token => {
         if (!token) find = filter ? searchLoader(list, prefix, filter) : next => list(prefix, { token: next });
@@ -124,7 +134,8 @@ export const page = {
       !asOf && versioning !== '' && may('ListObjectVersions') && button('Earlier time', chooseTime, { icon: 'history' }),
       mayWrite && button('New folder', create, { icon: 'plus' }), mayWrite && button('Upload a folder', () => folder.click(), { icon: 'folder', look: 'wide' })];
     const chosen = h('strong', { 'aria-live': 'polite' }), one = (label, iconName, act, look) => button(label, () => act([...grid.selected]), { icon: iconName, look, title: label });
-    const onSelection = [chosen, mayRead && one('Download', 'download', download),
+    const unarchive = one('Restore from archive', 'history', items => restoreArchived(place, archivedOf(items)));
+    const onSelection = [chosen, unarchive, mayRead && one('Download', 'download', download),
       mayRead && !asOf && one('Copy to…', 'copy', items => copyOrMove(s3, bucket, prefix, items, false, place)),
       mayRead && mayDelete && one('Move to…', 'move', items => copyOrMove(s3, bucket, prefix, items, true, place)),
       mayDelete && one('Delete', 'trash', items => remove(s3, bucket, items, place)), tool('Clear selection', 'close', () => grid.selectAll(false))];
@@ -134,6 +145,7 @@ export const page = {
     const draw = () => {
       const wanted = !grid.selected.size ? plain : showsDeleted ? onDeleted : onSelection;
       if (wanted !== shown) fill(bar, shown = wanted);
+      unarchive.hidden = !may('RestoreObject') || archivedOf([...grid.selected]).length === 0;
       chosen.textContent = `${count(grid.selected.size, 'item')} selected`;
       plain[1].textContent = grid.items.length ? `${count(grid.items.length, 'item')}${grid.next ? ' and more' : ''}` : '';
     };
@@ -164,7 +176,7 @@ export const page = {
     const on = (type, act) => mayWrite && addEventListener(type, e => { if (e.dataTransfer?.types.includes('Files')) act(e); }, { signal });
     on('dragenter', () => { if (depth++ === 0) browser.classList.add('drop'); });
     on('dragleave', () => { if (--depth === 0) browser.classList.remove('drop'); });
-    on('drop', attempt(async e => { depth = 0; browser.classList.remove('drop'); send(await droppedFiles(e.dataTransfer.items, prefix)); showInterrupted(); }));
+    on('drop', attempt(async e => { depth = 0; browser.classList.remove('drop'); await send(await droppedFiles(e.dataTransfer.items, prefix)); showInterrupted(); }));
     return browser;
   },
 };

@@ -2,6 +2,7 @@
 import { open } from '../lib/dialogs.js';
 import { fill, h, icon } from '../lib/dom.js';
 import { field, form, select } from '../lib/forms.js';
+import { escaped } from '../lib/xml.js';
 
 /** Renders a document's validation errors, followed by its summary. */
 export const saying = (sentences, faults = []) =>
@@ -83,5 +84,3 @@ export function pretty(node, depth = 0) {
   const inner = node.children.length ? `\n${[...node.children].map(c => pretty(c, depth + 1)).join('')}${indent}` : escaped(node.textContent);
   return `${indent}<${node.tagName}${attributes}>${inner}</${node.tagName}>\n`;
 }
-
-const escaped = text => text.replace(/[&<>"\r]/g, c => ({ '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;', '\r': '&#13;' })[c]);

@@ -1,7 +1,9 @@
 // Layout components for settings pages. Each row shows a setting's current state and its actions.
 import { button, content, fill, h, icon, menu, style, tool } from '../lib/dom.js';
+import { onConflict } from '../lib/edits.js';
 import { explain, isAbort } from '../lib/errors.js';
 import { attempt } from '../lib/notices.js';
+import { tabStrip } from '../lib/page.js';
 
 style('panels/panels.css');
 
@@ -14,16 +16,8 @@ export function group(title, ...lines) {
   return shown.length > 0 && h('section', { class: 'group', 'aria-label': title }, h('h2', {}, title), h('div', { class: 'lines' }, shown));
 }
 
-/** Renders tabs from [label, href, isCurrent] entries and scrolls the current tab into view. */
-export function parts(label, all) {
-  const made = h(
-    'nav',
-    { class: 'tabs parts', 'aria-label': label },
-    all.map(([text, href, isCurrent]) => h('a', { href, 'aria-current': isCurrent && 'page' }, text)),
-  );
-  setTimeout(() => made.querySelector('[aria-current]')?.scrollIntoView({ inline: 'center', block: 'nearest' }));
-  return made;
-}
+/** Renders the tabs of a page that has no bucket. */
+export const parts = (label, all) => tabStrip(label, all, 'parts');
 
 export const badge = (text, look = '') => h('b', { class: `badge ${look}` }, text);
 
@@ -59,7 +53,7 @@ export function line(title, signal, load) {
       shown = await load(changed);
     } catch (e) {
       if (isAbort(e)) return;
-      shown = { text: e.status === 403 ? 'You do not have permission to view this.' : explain(e) };
+      shown = { text: explain(e) };
     }
     if (signal?.aborted) return;
     const focused = element.contains(document.activeElement)
@@ -97,6 +91,7 @@ export function line(title, signal, load) {
       ([...element.querySelectorAll('button')].find(b => b.textContent === focused) ?? name).focus();
   }
   draw();
+  onConflict(draw, signal);
   element.draw = draw;
   return element;
 }
