@@ -14,6 +14,8 @@ internal static class CommandExamples
         "serve /mnt/disk1 /mnt/disk2 /mnt/disk3",
         "server /data --console-address :9001",
         "status --config /etc/bleepstore/bleepstore.yaml",
+        "trace --errors",
+        "trace --bucket photos --user ann --slower-than 250ms",
         "restart check --config /etc/bleepstore/bleepstore.yaml",
         "config check --config /etc/bleepstore/bleepstore.yaml",
         "config apply store.yaml --dry-run",

@@ -143,6 +143,12 @@ internal sealed partial class AdminPipeline(
             response.Headers.Allow = result.Allow;
         }
 
+        if (result is { Write: { } write, Recheck: not null })
+        {
+            await write(context, result.Recheck);
+            return;
+        }
+
         if (result is { Documents: { } documents, Recheck: { } recheck })
         {
             await AccessGuard.WatchAsync(recheck, token => WriteLinesAsync(context, documents(token), recheck, token), time, cancellationToken);

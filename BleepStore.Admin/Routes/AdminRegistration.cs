@@ -22,6 +22,7 @@ internal static class AdminRegistration
         services.AddSingleton<IAdminRoutes, OverviewRoutes>();
         services.AddSingleton<IAdminRoutes, JobRoutes>();
         services.AddSingleton<IAdminRoutes, RestartRoutes>();
+        services.AddSingleton<IAdminRoutes, TraceRoutes>();
         services.AddSingleton<TierReporter>();
         services.AddSingleton<IAdminRoutes, TierRoutes>();
         services.AddSingleton<IAdminRoutes, CredentialRoutes>();

@@ -24,6 +24,9 @@ internal sealed record AdminResponse(int Status, object? Body)
     /// <summary>The JSON documents of a streaming response, which are written one per line. Null for a regular response.</summary>
     public Func<CancellationToken, IAsyncEnumerable<ReadOnlyMemory<byte>>>? Documents { get; init; }
 
+    /// <summary>Writes the body of a streaming response that applies the <see cref="Recheck"/> itself.</summary>
+    public Func<HttpContext, Recheck, Task>? Write { get; init; }
+
     /// <summary>Set by the pipeline, which ends a stream of <see cref="Documents"/> when this check fails.</summary>
     public Recheck? Recheck { get; init; }
 

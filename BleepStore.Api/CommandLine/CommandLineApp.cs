@@ -77,6 +77,7 @@ internal static class CommandLineApp
             serve,
             new ServerCommand(cli).Create(),
             new StatusCommand(cli).Create(),
+            new TraceCommand(cli).Create(),
             new RestartCommand(cli).Create(),
             new ConfigCommand(cli).Create(),
             CreateCheck("fsck", "Check metadata and object data for consistency.", checks.FsckOptions, checks.ReadFsck),

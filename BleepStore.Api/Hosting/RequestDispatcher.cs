@@ -1,3 +1,4 @@
+using BleepStore.Admin.Live;
 using BleepStore.Admin.Observability;
 using BleepStore.Admin.Routes;
 using BleepStore.Minio;
@@ -14,7 +15,7 @@ namespace BleepStore.Api.Hosting;
 internal sealed class RequestDispatcher(
     ForwardedHeadersResolver forwarded, S3Pipeline s3, QueryPipeline query, AdminPipeline admin, SystemEndpoints systemEndpoints, DrainState drain,
     ConsolePages console, ConsoleS3Endpoint consoleS3, ConsoleApi consoleApi, ReadConsistencySelector reads, WrongPortHandler wrongPort,
-    RestartWarnings restartWarnings, MinioEndpoints? minio = null)
+    RestartWarnings restartWarnings, MinioEndpoints? minio = null, SharedTraceEndpoint? trace = null)
 {
     public async Task InvokeAsync(HttpContext context)
     {
@@ -107,6 +108,11 @@ internal sealed class RequestDispatcher(
         if (listener.Kind == ListenerKind.S3 && minio?.Find(context) is { } routes)
         {
             return routes.HandleAsync(context);
+        }
+
+        if (trace is not null && listener.Kind == ListenerKind.S3 && SharedTraceEndpoint.CanHandle(context))
+        {
+            return trace.HandleAsync(context);
         }
 
         return query.CanHandle(context) ? query.InvokeAsync(context) : s3.InvokeAsync(context);

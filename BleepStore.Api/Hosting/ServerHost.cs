@@ -1,4 +1,5 @@
 using BleepStore.Admin.Disks;
+using BleepStore.Admin.Live;
 using BleepStore.Admin.Routes;
 using BleepStore.Common;
 using BleepStore.Configuration;
@@ -44,6 +45,7 @@ internal sealed partial class ServerHost : IAsyncDisposable
         AdminUrl = listeners.FindUrl(ListenerKind.Admin, bound);
         Services.GetRequiredService<ConsoleAddresses>().Bind(S3Url, AdminUrl);
         Services.GetRequiredService<WrongPortHandler>().Bind(S3Url, AdminUrl);
+        Services.GetService<SharedTraceEndpoint>()?.Bind(S3Url);
     }
 
     public Uri S3Url { get; }

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using BleepStore.Admin.Accounts;
 using BleepStore.Admin.Disks;
+using BleepStore.Admin.Live;
 using BleepStore.Admin.Observability;
 using BleepStore.Admin.Observability.Health;
 using BleepStore.Admin.Observability.Metrics;
@@ -34,6 +35,7 @@ internal static class ServerRegistration
     /// <summary>Background services start in the order of these calls, and stop in reverse.</summary>
     public static void AddServer(this IServiceCollection services, BleepStoreOptions options, HostEnvironmentValues environment, OpenedStore store)
     {
+        services.AddLiveRequests(store);
         services.AddStore(store, options, environment);
         services.AddAdmission(options, store.Pool?.Status.Code, environment.Time);
         if (options.Server.Compatibility == Compatibility.Minio)

@@ -51,6 +51,13 @@ internal sealed class HealthExchange(ClusterPeer self, PeerServer server, Cluste
         return await client.RunRestartCheckAsync(cancellationToken);
     }
 
+    /// <summary>Lets peers watch this node's requests. The handler receives the argument of <see cref="PeerClient.OpenTraceAsync"/>.</summary>
+    public void PublishTrace(Func<HttpContext, string, Task> handler)
+        => server.MapTrace(context => handler(context, context.Request.Query["filter"].ToString()));
+
+    /// <summary>Creates a client with a connection of its own, which the caller must dispose.</summary>
+    public PeerClient Connect(ClusterPeer node) => new(node, certificates, time);
+
     public void Dispose()
     {
         lock (_lock)

@@ -101,6 +101,14 @@ internal sealed class PeerClient : IDisposable
         return await body.ReadToEndAsync(cancellationToken);
     }
 
+    /// <summary>Requests a stream of the peer's finished requests. The caller must check the status and limit the time of each read.</summary>
+    /// <exception cref="HttpRequestException">The request failed.</exception>
+    public async Task<HttpResponseMessage> OpenTraceAsync(string filter, CancellationToken cancellationToken)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Get, $"{PeerProtocol.Trace}?filter={Uri.EscapeDataString(filter)}");
+        return await SendAsync(request, cancellationToken);
+    }
+
     /// <summary>Opens a metadata snapshot stream. Returns null if the peer's metadata has no commit after the given log position.</summary>
     /// <exception cref="HttpRequestException">The request failed.</exception>
     public async Task<Stream?> OpenRowsAsync(long position, CancellationToken cancellationToken)

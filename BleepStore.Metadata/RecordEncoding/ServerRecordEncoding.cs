@@ -41,6 +41,7 @@ internal static class ServerRecordEncoding
             JobStatusEncoding.Write(writer, 42, job);
         }
 
+        writer.OptionalText(43, record.TraceUrl);
         return writer.Written;
     }
 
@@ -74,6 +75,7 @@ internal static class ServerRecordEncoding
                 case 40: record = record with { SettingsStamp = reader.Number() }; break;
                 case 41: record = record with { SettingHashes = reader.Text() }; break;
                 case 42: record = record with { Jobs = [.. record.Jobs ?? [], JobStatusEncoding.Read(reader.Message())] }; break;
+                case 43: record = record with { TraceUrl = reader.Text() }; break;
             }
         }
 

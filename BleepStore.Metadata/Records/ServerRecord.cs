@@ -70,6 +70,9 @@ public sealed record ServerRecord
     /// <summary>The status of the leader's jobs. Most heartbeats leave it out.</summary>
     internal JobStatus[]? Jobs { get; init; }
 
+    /// <summary>Where other servers can watch this one's requests. Empty until it listens. Null in a cluster, and for an earlier release.</summary>
+    internal string? TraceUrl { get; init; }
+
     /// <summary>Identifies the server in a message.</summary>
     internal string DisplayName => Node is null ? $"server {Name} (process {ProcessId})" : $"node {Node}";
 }

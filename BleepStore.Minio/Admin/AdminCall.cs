@@ -56,6 +56,9 @@ internal sealed class AdminCall(VerifiedRequest request, Signer signer, PayloadC
 
     public string Account => Caller.AccountId;
 
+    /// <summary>Set by a handler whose response is a stream. It runs after the call has released its memory, and must apply the recheck.</summary>
+    public Func<HttpContext, Recheck, Task>? Write { get; set; }
+
     /// <summary>Runs a permission check, and repeats it in every <see cref="RecheckAsync"/>.</summary>
     public async Task RequireAsync(Recheck check, CancellationToken cancellationToken)
     {

@@ -38,12 +38,13 @@ internal sealed partial class MinioAdminRoutes(
         var record = new AuditRecord(context, requestId, "minio-admin");
         int status;
         byte[] body;
+        AdminCall? call = null;
         BufferedDocument? document = null;
         try
         {
             (var incoming, document) = admission.OpenDocument(context, parser.Parse(context, requestId), AdminCall.MaxBodyBytes);
             using var memory = document;
-            (status, body) = await ExecuteAsync(context, incoming, document, record, context.RequestAborted);
+            (status, body, call) = await ExecuteAsync(context, incoming, document, record, context.RequestAborted);
         }
         catch (MinioAdminException e)
         {
@@ -84,7 +85,11 @@ internal sealed partial class MinioAdminRoutes(
         response.Headers["x-amz-request-id"] = requestId;
         response.Headers.CacheControl = "no-store";
         response.Headers.XContentTypeOptions = "nosniff";
-        if (body.Length > 0 && !HttpMethods.IsHead(context.Request.Method))
+        if (call is { Write: { } write })
+        {
+            await write(context, token => call.RecheckAsync(verifier, token));
+        }
+        else if (body.Length > 0 && !HttpMethods.IsHead(context.Request.Method))
         {
             response.ContentType = "application/json";
             response.ContentLength = body.Length;
@@ -113,7 +118,7 @@ internal sealed partial class MinioAdminRoutes(
         return path.Split('/') is ["kms", ..] or [_, "kms", ..]
             ? KmsRoutes.Unsupported
             : $"The MinIO admin call {method} {path} is not supported by BleepStore. "
-                + "It supports mc quota, mc replicate, mc ilm tier, mc idp ldap and mc admin info, user, group, policy and accesskey. "
+                + "It supports mc quota, mc replicate, mc ilm tier, mc idp ldap and mc admin info, trace, user, group, policy and accesskey. "
                 + "For other tasks, see 'bleepstore --help'.";
     }
 
@@ -125,7 +130,7 @@ internal sealed partial class MinioAdminRoutes(
         }
     }
 
-    private async Task<(int Status, byte[] Body)> ExecuteAsync(
+    private async Task<(int Status, byte[] Body, AdminCall Call)> ExecuteAsync(
         HttpContext context, IncomingRequest incoming, BufferedDocument document, AuditRecord record, CancellationToken cancellationToken)
     {
         var path = incoming.RawPath.StartsWith(KmsRoutes.Path, StringComparison.Ordinal) ? "kms/" : incoming.RawPath[Prefix.Length..];
@@ -168,7 +173,7 @@ internal sealed partial class MinioAdminRoutes(
             encrypt = await cipher.CreateEncryptorAsync(Client.Of(caller), secret, cancellationToken);
         }
 
-        return (operation.Status, encrypt is null ? body : encrypt(body));
+        return (operation.Status, encrypt is null ? body : encrypt(body), call);
     }
 
     private async Task<byte[]> RunAsync(AdminOperation operation, AdminCall call, CancellationToken cancellationToken)
@@ -213,6 +218,7 @@ internal static class MinioAdminRegistration
         services.AddSingleton<PolicyCatalog>();
         services.AddSingleton<ServiceAccounts>();
         services.AddSingleton<IAdminOperations, ServerOperations>();
+        services.AddSingleton<IAdminOperations, TraceOperations>();
         services.AddSingleton<IAdminOperations, QuotaOperations>();
         services.AddSingleton<IAdminOperations, TierOperations>();
         services.AddSingleton<IAdminOperations, UserOperations>();

@@ -7,6 +7,7 @@ namespace BleepStore.S3.Pipeline;
 internal sealed class DrainState
 {
     private readonly TaskCompletionSource _idle = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _draining = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _isReady;
     private volatile bool _isDraining;
     private int _inFlight;
@@ -16,6 +17,9 @@ internal sealed class DrainState
 
     /// <summary>True when new requests are rejected.</summary>
     public bool IsDraining => _isDraining;
+
+    /// <summary>Completes when new requests are rejected. A response that has no end of its own must end then.</summary>
+    public Task Draining => _draining.Task;
 
     /// <summary>The number of requests in progress.</summary>
     public int InFlight => Volatile.Read(ref _inFlight);
@@ -33,6 +37,7 @@ internal sealed class DrainState
         _isDraining = true;
         // The memory barrier guarantees that every request either sees the draining flag or is already counted as in flight.
         Interlocked.MemoryBarrier();
+        _draining.TrySetResult();
         SignalIfIdle();
         return _idle.Task;
     }

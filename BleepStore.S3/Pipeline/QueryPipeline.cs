@@ -258,6 +258,10 @@ internal sealed partial class QueryPipeline(
             AccessKey = exchange.Caller?.AccessKey,
             RemoteAddress = context.Connection.RemoteIpAddress?.ToString(),
             UserAgent = context.Request.Headers.UserAgent.ToString(),
+            ErrorMessage = result.Error?.Message,
+            Caller = exchange.Caller,
+            Rejection = exchange.Rejection,
+            Context = context,
         };
         foreach (var observer in _observers)
         {

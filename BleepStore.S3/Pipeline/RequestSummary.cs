@@ -1,3 +1,6 @@
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Protocol;
+
 namespace BleepStore.S3.Pipeline;
 
 /// <summary>Describes a completed S3 request for metrics and access logging.</summary>
@@ -40,6 +43,21 @@ internal readonly record struct RequestSummary
     public required string? RemoteAddress { get; init; }
 
     public required string? UserAgent { get; init; }
+
+    /// <summary>The message that the client received with an error.</summary>
+    public string? ErrorMessage { get; init; }
+
+    /// <summary>Null if the request was not authenticated.</summary>
+    public Caller? Caller { get; init; }
+
+    /// <summary>The error, if authentication failed.</summary>
+    public S3Error? Rejection { get; init; }
+
+    /// <summary>The query as sent, including its secrets. Null if the request was not parsed.</summary>
+    public S3Query? Query { get; init; }
+
+    /// <summary>The HTTP request, including its secrets. It is valid only until the observer returns. Null for a part of another request.</summary>
+    public HttpContext? Context { get; init; }
 }
 
 /// <summary>Observes completed S3 requests. Implementations must not block or throw.</summary>

@@ -358,24 +358,7 @@ internal sealed partial class S3Pipeline(
             accessLogs.Add(bucket, logging, received, AccessLogLine.Format(bucket, exchange, response, received, duration) + string.Concat(lines));
         }
 
-        var summary = new RequestSummary
-        {
-            RequestId = exchange.RequestId,
-            Method = exchange.IsNested ? HttpMethods.Get : exchange.Context.Request.Method,
-            Operation = exchange.Definition?.Name,
-            PathTemplate = exchange.Definition?.PathTemplate
-                ?? (exchange.Incoming?.Key is not null ? "/{bucket}/{key}" : exchange.Incoming?.Bucket is not null ? "/{bucket}" : "/"),
-            Bucket = exchange.Incoming?.Bucket,
-            Key = exchange.Incoming?.Key,
-            Status = response.Status,
-            ErrorCode = response.Error?.Code,
-            BytesReceived = exchange.IsNested ? 0 : exchange.Context.Request.ContentLength ?? 0,
-            BytesSent = exchange.BytesSent,
-            Duration = duration,
-            AccessKey = exchange.Caller is Caller.Account account ? account.AccessKey : null,
-            RemoteAddress = exchange.Context.Connection.RemoteIpAddress?.ToString(),
-            UserAgent = exchange.Context.Request.Headers.UserAgent.ToString(),
-        };
+        var summary = exchange.Summarize(response, duration);
         RequestTracing.Finish(exchange.Activity, summary);
         foreach (var observer in _observers)
         {

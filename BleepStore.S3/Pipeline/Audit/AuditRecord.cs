@@ -81,8 +81,14 @@ internal sealed class AuditRecord(HttpContext context, string requestId, string 
         }
 
         IsFailedSignIn = true;
+        AccessKey = FindClaimedKey(error);
+    }
+
+    /// <summary>Returns the access key that a rejected request named, in a form that is safe to show.</summary>
+    public static string? FindClaimedKey(S3Error error)
+    {
         var claimed = error.Details.FirstOrDefault(detail => detail.Key == "AWSAccessKeyId").Value;
-        AccessKey = claimed is not null && error.Code == S3Errors.InvalidAccessKeyId.Code ? Mask(claimed) : claimed;
+        return claimed is not null && error.Code == S3Errors.InvalidAccessKeyId.Code ? Mask(claimed) : claimed;
     }
 
     // Masks an unknown access key ID, because the user may have entered a secret key in its place. A value that looks like a generated

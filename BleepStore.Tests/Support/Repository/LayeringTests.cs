@@ -12,7 +12,7 @@ public sealed class LayeringTests
     [Theory]
     [InlineData("bleepstore", "BleepStore.Api", "Hosting", "CommandLine", ".")]
     [InlineData("BleepStore.Provisioning", "BleepStore.Provisioning", "Startup", "RootKeys", "Store", "Restart")]
-    [InlineData("BleepStore.Admin", "BleepStore.Admin", "Accounts", "Observability", "Clustering", "Disks", "Routes")]
+    [InlineData("BleepStore.Admin", "BleepStore.Admin", "Accounts", "Observability", "Live", "Clustering", "Disks", "Routes")]
     [InlineData("BleepStore.S3", "BleepStore.S3", "Wire", "Authentication", "Requests", "Rules", "Content", "Authorization", "Accounts", "Operations", "Pipeline", ".")]
     [InlineData("BleepStore.Maintenance", "BleepStore.Maintenance", "AccessLogs,Background,Integrity,Lifecycle,Ownership,Pool,Presence,MetadataLogs,Tiers", "Snapshots,Tiering", ".")]
     [InlineData("BleepStore.Transfer", "BleepStore.Transfer", "Remote", "Backups,Import,Migration,Rewind", "Replication", ".")]

@@ -1,0 +1,93 @@
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Pipeline.Audit;
+
+namespace BleepStore.S3.Pipeline.Live;
+
+/// <summary>A finished request as watchers see it. It contains no secret, but its text is untrusted and not escaped.</summary>
+internal sealed record TracedRequest : TraceLine
+{
+    private const int MaxTextLength = 2048;
+
+    public required string RequestId { get; init; }
+
+    /// <inheritdoc cref="NameOf"/>
+    public string? User { get; init; }
+
+    /// <summary>The caller's ARN.</summary>
+    public string? Principal { get; init; }
+
+    /// <summary>The key that signed the request, or that a rejected request claimed.</summary>
+    public string? AccessKey { get; init; }
+
+    public string? Client { get; init; }
+
+    public required string Method { get; init; }
+
+    public string? Operation { get; init; }
+
+    public string? Bucket { get; init; }
+
+    public string? Key { get; init; }
+
+    public required int Status { get; init; }
+
+    public string? Error { get; init; }
+
+    public string? Reason { get; init; }
+
+    public long BytesIn { get; init; }
+
+    public long BytesOut { get; init; }
+
+    public double DurationMs { get; init; }
+
+    /// <summary>Null unless the watcher requested it.</summary>
+    public TracedHttp? Http { get; init; }
+
+    public static TracedRequest Of(in RequestSummary summary, string server, DateTimeOffset time)
+    {
+        var isError = summary.Status >= StatusCodes.Status400BadRequest;
+        return new TracedRequest
+        {
+            Time = time,
+            Server = server,
+            RequestId = summary.RequestId,
+            User = NameOf(summary.Caller),
+            Principal = (summary.Caller as Caller.Account)?.Arn,
+            AccessKey = Shorten(AccessKeyOf(summary)),
+            Client = summary.RemoteAddress,
+            Method = Shorten(summary.Method)!,
+            Operation = summary.Operation,
+            Bucket = Shorten(summary.Bucket),
+            Key = Shorten(summary.Key),
+            Status = summary.Status,
+            Error = isError ? summary.ErrorCode : null,
+            Reason = isError ? Shorten(summary.Cause ?? summary.ErrorMessage) : null,
+            BytesIn = summary.BytesReceived,
+            BytesOut = summary.BytesSent,
+            DurationMs = Math.Round(summary.Duration.TotalMilliseconds, 3),
+        };
+    }
+
+    /// <summary>Returns the name of the user, session or account, <c>anonymous</c>, or null if the request was not authenticated.</summary>
+    public static string? NameOf(Caller? caller) => caller switch
+    {
+        Caller.Account { User: { } user } => user,
+        Caller.Account { IssuerArn: not null } session => session.Arn[(session.Arn.LastIndexOf(':') + 1)..],
+        Caller.Account account => account.DisplayName,
+        Caller.Anonymous => "anonymous",
+        _ => null,
+    };
+
+    public static string? AccessKeyOf(in RequestSummary summary)
+        => summary.AccessKey ?? (summary.Rejection is { } rejection ? AuditRecord.FindClaimedKey(rejection) : null);
+
+    public static string? Shorten(string? text, int maxLength = MaxTextLength)
+        => text is null || text.Length <= maxLength ? text : text[..(char.IsHighSurrogate(text[maxLength - 1]) ? maxLength - 1 : maxLength)] + "…";
+
+    public override int MeasureBytes()
+    {
+        var length = Method.Length + (AccessKey?.Length ?? 0) + (Bucket?.Length ?? 0) + (Key?.Length ?? 0) + (Reason?.Length ?? 0);
+        return base.MeasureBytes() + (sizeof(char) * length) + (Http?.MeasureBytes() ?? 0);
+    }
+}
