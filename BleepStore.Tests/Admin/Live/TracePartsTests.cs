@@ -94,6 +94,13 @@ public sealed class TracePartsTests
         notices[^1].Message.ShouldBe("The requests of peer are missing. It is not responding.");
     }
 
+    [Theory]
+    [InlineData(403, "A policy denies it.", "A policy denies it.")]
+    [InlineData(403, null, "The message.")]
+    [InlineData(304, null, null)]
+    public void The_reason_for_an_error_is_its_cause_or_else_its_message(int status, string? cause, string? reason)
+        => TracedRequest.Of(Summaries.Of(status: status) with { Cause = cause, ErrorMessage = "The message." }, "here", time: default).Reason.ShouldBe(reason);
+
     [Fact]
     public void A_ticket_is_valid_only_for_one_server_of_one_store_for_a_short_time()
     {
