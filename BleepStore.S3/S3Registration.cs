@@ -6,6 +6,7 @@ using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
+using BleepStore.S3.Authorization.Explanations;
 using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Operations;
@@ -59,6 +60,7 @@ internal static class S3Registration
         services.AddSingleton<VerifiedRequest.Verifier>();
         services.TryAddSingleton<IPrincipalPolicies, NoPrincipalPolicies>();
         services.AddSingleton<AccessRules>();
+        services.AddSingleton<AccessExplainer>();
         services.AddSingleton<UploadAuthorizer>();
         services.AddSingleton<AccountDirectory>();
         services.AddSingleton<PrincipalBinding>();

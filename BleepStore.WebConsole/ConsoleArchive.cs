@@ -129,7 +129,9 @@ internal sealed class ConsoleArchive(
 
                 if (error is not null)
                 {
-                    skipped.Add((key, error.Message));
+                    // The list already names the key, which a denial's message would repeat.
+                    var isDenial = error.Message.Contains(" is not authorized ", StringComparison.Ordinal);
+                    skipped.Add((key, isDenial ? S3Errors.AccessDenied.Message : error.Message));
                 }
 
                 break;

@@ -40,7 +40,8 @@ internal sealed partial class AccessLog(ILoggerFactory loggers) : IRequestObserv
             summary.BytesReceived,
             summary.BytesSent,
             Math.Round(summary.Duration.TotalMilliseconds, 3),
-            LogText.Escape(summary.UserAgent, MaxUserAgent));
+            LogText.Escape(summary.UserAgent, MaxUserAgent),
+            LogText.Escape(summary.Cause));
     }
 
     public void Deleted(DeletionSource source, ObjectToDelete key, WriteOutcome? outcome)
@@ -79,7 +80,8 @@ internal sealed partial class AccessLog(ILoggerFactory loggers) : IRequestObserv
             LogLevel.Information,
             "request_id={RequestId} trace_id={TraceId} remote={Remote} access_key=\"{AccessKey}\" method={Method} "
             + "operation={Operation} bucket=\"{Bucket}\" key=\"{Key}\" "
-            + "status={Status} error={Error} bytes_in={BytesIn} bytes_out={BytesOut} duration_ms={DurationMs} user_agent=\"{UserAgent}\"",
+            + "status={Status} error={Error} bytes_in={BytesIn} bytes_out={BytesOut} duration_ms={DurationMs} user_agent=\"{UserAgent}\" "
+            + "cause=\"{Cause}\"",
             SkipEnabledCheck = true)]
         public static partial void Request(
             ILogger logger,
@@ -96,6 +98,7 @@ internal sealed partial class AccessLog(ILoggerFactory loggers) : IRequestObserv
             long bytesIn,
             long bytesOut,
             double durationMs,
-            string userAgent);
+            string userAgent,
+            string cause);
     }
 }

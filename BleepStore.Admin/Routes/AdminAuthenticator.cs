@@ -45,6 +45,11 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
         // Presigned URLs are rejected because they would give admin access to anyone with the URL.
         var signed = authorization.StartsWith(SignatureScheme, StringComparison.Ordinal) ? await VerifyAsync(request, record, cancellationToken) : null;
         record.IsFailedSignIn = record.Principal is null;
+        if (signed is null)
+        {
+            record.Cause ??= "The admin API accepts only the admin token and the root credentials.";
+        }
+
         return signed;
     }
 

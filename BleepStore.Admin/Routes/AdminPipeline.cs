@@ -102,6 +102,7 @@ internal sealed partial class AdminPipeline(
         // A hold allows only fsck, because the store is writable: a scrub would repair shards, and a backup would claim its target.
         if (readOnly.Rejects(chosen.Method) && !(chosen.Path == "/admin/fsck" || (readOnly.IsEnabled && chosen.Path is "/admin/scrub" or "/admin/backup")))
         {
+            record.Cause = readOnly.Rejection.Cause;
             return AdminResponse.Error(readOnly.Rejection.Status, readOnly.Rejection.Code, readOnly.Rejection.Message);
         }
 

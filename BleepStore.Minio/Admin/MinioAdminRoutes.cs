@@ -49,6 +49,7 @@ internal sealed partial class MinioAdminRoutes(
         catch (MinioAdminException e)
         {
             (status, body, record.Error) = (e.Status, ToError(e.Code, e.Message, requestId), e.Code);
+            record.Cause = e.Status == StatusCodes.Status403Forbidden ? e.Message : null;
         }
         catch (LdapException e)
         {

@@ -149,7 +149,7 @@ internal sealed class InboundHandler(
         }
 
         var requirement = InboundRoutes.OnKey("s3:DeleteObjectVersion", request.Incoming) with { VersionId = versionId };
-        return !await authorizer.IsAllowedAsync(request.Verified, request.Definition, requirement, bucket, cancellationToken) ? S3Errors.AccessDenied
+        return await authorizer.RequireAsync(request, requirement, bucket, cancellationToken) is { } denial ? denial
             : await receiver.TryRemoveAsync(request, request.Key, new ReplicaMessage { VersionId = versionId }, cancellationToken) ? response
             : OutcomeErrors.Map(WriteStatus.ObjectLocked, bucket.Name)!;
     }

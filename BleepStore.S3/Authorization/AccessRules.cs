@@ -7,6 +7,26 @@ using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Authorization;
 
+/// <summary>The rule that decided a request.</summary>
+internal enum AccessVerdict
+{
+    Allowed,
+
+    /// <summary>No policy or ACL allows the request.</summary>
+    NotGranted,
+
+    DeniedByBucketPolicy,
+
+    /// <summary>One of the caller's policies denies the request, or a key or session policy does not allow it.</summary>
+    DeniedByOwnPolicies,
+
+    /// <summary>The evaluation exhausted its work budget.</summary>
+    TooComplex,
+
+    /// <summary>Nothing denies the request, but there is no object. The caller's permission to list the bucket decides.</summary>
+    ObjectMissing,
+}
+
 /// <summary>
 /// Decides whether a caller may perform an action. An explicit deny always wins. Same-account access must be allowed by either the caller's
 /// identity policies or the resource's policy. Cross-account access must be allowed by both the caller's account and the resource's policy
@@ -26,26 +46,38 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
     public static bool HasNoPolicy(Caller caller, BucketAccess access)
         => access.Policy is null && caller is not Caller.Account { HasFullAccountAccess: false };
 
-    private async ValueTask<bool> EvaluatePoliciesAsync(AuthorizationRequest request, BucketAccess access, CancellationToken cancellationToken)
+    /// <summary>Decides a request by the given policies. Every decision that involves a policy, and every explanation, starts here.</summary>
+    /// <param name="policies">The caller's policies, or null if the caller is anonymous or has full access to its account.</param>
+    public static AccessVerdict Evaluate(in AuthorizationRequest request, BucketAccess access, PrincipalPolicies? policies, PolicyRequest policyRequest)
     {
-        var keys = new RequestConditionKeys(request, region, time.GetUtcNow());
-        var policyRequest = new PolicyRequest(request.Requirement.Action, request.Resource, PolicyCallers.Of(request.Caller), keys);
-        var policies = request.Caller is Caller.Account { HasFullAccountAccess: false } user ? await principals.FindAsync(user, cancellationToken) : null;
         var identityDecision = policies?.Decide(policyRequest) ?? GetImplicitDecision(request.Caller);
         var bucketDecision = EvaluateBucketPolicy(request, access, policyRequest);
         var isDenied = bucketDecision == PolicyDecision.Deny || (request.Requirement.IsImplied
             ? policies?.Denies(policyRequest) == true
             : identityDecision == PolicyDecision.Deny
                 || (policies?.IsWithinSession(policyRequest) == false && !IsGrantedToSession(request.Caller, access, policyRequest)));
-        AuthorizationBatch.Charge(request.Request, policyRequest.Evaluation, policies);
         if (isDenied)
         {
-            return false;
+            return policyRequest.Evaluation.Budget.IsExhausted ? AccessVerdict.TooComplex
+                : bucketDecision == PolicyDecision.Deny ? AccessVerdict.DeniedByBucketPolicy
+                : AccessVerdict.DeniedByOwnPolicies;
         }
 
-        return request.IsObjectMissing
+        return request.IsObjectMissing ? AccessVerdict.ObjectMissing
+            : Decide(request, access, identityDecision, bucketDecision) ? AccessVerdict.Allowed
+            : AccessVerdict.NotGranted;
+    }
+
+    private async ValueTask<bool> EvaluatePoliciesAsync(AuthorizationRequest request, BucketAccess access, CancellationToken cancellationToken)
+    {
+        var keys = new RequestConditionKeys(request, region, time.GetUtcNow());
+        var policyRequest = new PolicyRequest(request.Requirement.Action, request.Resource, PolicyCallers.Of(request.Caller), keys);
+        var policies = request.Caller is Caller.Account { HasFullAccountAccess: false } user ? await principals.FindAsync(user, cancellationToken) : null;
+        var verdict = Evaluate(request, access, policies, policyRequest);
+        AuthorizationBatch.Charge(request.Request, policyRequest.Evaluation, policies);
+        return verdict == AccessVerdict.ObjectMissing
             ? await IsAllowedAsync(request.WithRequirement(request.Requirement.Listing), cancellationToken)
-            : Decide(request, access, identityDecision, bucketDecision);
+            : verdict == AccessVerdict.Allowed;
     }
 
     // Returns true if the bucket policy grants access to the session's own ARN. Session policies do not limit such a grant. They limit only
@@ -108,7 +140,8 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
             && (allowedByPolicy is PolicyDecision.Allow or PolicyDecision.AllowAccount || IsGrantedByAcl(request, bucket, access));
     }
 
-    private static string OwnerOf(in AuthorizationRequest request, BucketRecord bucket, BucketAccess access)
+    /// <summary>Returns the account whose resource the request addresses.</summary>
+    public static string OwnerOf(in AuthorizationRequest request, BucketRecord bucket, BucketAccess access)
     {
         if (request.Object is not { } record || access.AreAclsDisabled || request.Requirement.Resource != S3Resource.Object)
         {
@@ -134,5 +167,5 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
     private static PolicyDecision GetImplicitDecision(Caller caller)
         => caller is Caller.Account { HasFullAccountAccess: true } ? PolicyDecision.Allow : PolicyDecision.None;
 
-    private static bool BelongsToAccount(Caller caller, string? accountId) => caller is Caller.Account account && account.AccountId == accountId;
+    public static bool BelongsToAccount(Caller caller, string? accountId) => caller is Caller.Account account && account.AccountId == accountId;
 }

@@ -2,6 +2,7 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization.Explanations;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Policies;
 using BleepStore.S3.Wire.Bodies;
@@ -13,7 +14,7 @@ namespace BleepStore.S3.Authorization;
 /// Loads the records that an operation needs and checks each permission with <see cref="AccessRules"/>. The operation's handler receives
 /// the same bucket and object records, so it acts on exactly what was authorized.
 /// </summary>
-internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules, UploadAuthorizer uploads)
+internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules, AccessExplainer explainer, UploadAuthorizer uploads)
 {
     /// <summary>
     /// Authorizes a request and returns the bucket and object records that were loaded for it. If authorization fails, returns an error
@@ -34,9 +35,9 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules, Upl
                     (check, authorization) = await WithDocumentAsync(check, authorization, cancellationToken);
                 }
 
-                if (!await IsAllowedAsync(check, cancellationToken))
+                if (await FindDenialAsync(check, cancellationToken) is { } serviceDenial)
                 {
-                    return (AuthorizedRecords.None, S3Errors.AccessDenied);
+                    return (AuthorizedRecords.None, serviceDenial);
                 }
 
                 granted = new GrantedPermission(check, granted);
@@ -53,9 +54,9 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules, Upl
                 authorization = authorization with { Bucket = bucket };
             }
 
-            if (IsOtherOwnerExpected(request, requirement, bucket))
+            if (FindUnexpectedOwner(request, requirement, bucket) is { } mismatch)
             {
-                return (authorization, S3Errors.AccessDenied);
+                return (authorization, mismatch);
             }
 
             if (requirement.RequiresObjectLock && !bucket.ObjectLockEnabled)
@@ -73,15 +74,15 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules, Upl
                 (check, authorization) = await WithDocumentAsync(check, authorization, cancellationToken);
             }
 
-            if (!await IsAllowedAsync(check, cancellationToken))
+            if (await FindDenialAsync(check, cancellationToken) is { } denial)
             {
-                return (authorization, S3Errors.AccessDenied);
+                return (authorization, denial);
             }
 
             var requiredOwnerId = await FindRequiredOwnerAsync(check, cancellationToken);
             if (requiredOwnerId is not null && await IsOwnedByOtherAccountAsync(bucket, requirement, requiredOwnerId, cancellationToken))
             {
-                return (authorization, S3Errors.AccessDenied);
+                return (authorization, OutcomeErrors.NotOwner);
             }
 
             granted = new GrantedPermission(check, granted);
@@ -93,16 +94,27 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules, Upl
         return (authorization with { Granted = granted }, null);
     }
 
-    /// <summary>Evaluates a permission that was granted earlier. See <see cref="Reauthorizer"/>.</summary>
-    public async ValueTask<bool> IsStillAllowedAsync(AuthorizationRequest check, CancellationToken cancellationToken)
-        => await IsAllowedAsync(check, cancellationToken)
-            && (check.Bucket is not { } bucket
-                || await FindRequiredOwnerAsync(check, cancellationToken) is not { } ownerId
-                || !await IsOwnedByOtherAccountAsync(bucket, check.Requirement, ownerId, cancellationToken));
+    /// <summary>Evaluates a permission that was granted earlier. Returns null if it still is. See <see cref="Reauthorizer"/>.</summary>
+    public async ValueTask<S3Error?> FindRevocationAsync(AuthorizationRequest check, CancellationToken cancellationToken)
+    {
+        if (await FindDenialAsync(check, cancellationToken) is { } denial)
+        {
+            return denial;
+        }
+
+        var isOthersObject = check.Bucket is { } bucket
+            && await FindRequiredOwnerAsync(check, cancellationToken) is { } ownerId
+            && await IsOwnedByOtherAccountAsync(bucket, check.Requirement, ownerId, cancellationToken);
+        return isOthersObject ? OutcomeErrors.NotOwner : null;
+    }
+
+    /// <summary>Checks an additional permission without which the request, or one key of it, fails. Returns null if it is allowed.</summary>
+    public ValueTask<S3Error?> RequireAsync(S3Request request, AccessRequirement requirement, BucketRecord bucket, CancellationToken cancellationToken)
+        => RequireAsync(new AuthorizationRequest(request.Verified, request.Definition, requirement, bucket, Object: null), cancellationToken);
 
     /// <summary>
-    /// Checks an additional permission after a request has been authorized. For example, DeleteObjects calls this method for each object
-    /// key. If the bucket no longer exists, pass null as <paramref name="bucket"/> to evaluate only the caller's own policies.
+    /// Checks an additional permission after a request has been authorized. For example, a filtered listing calls this method for each
+    /// bucket. If the bucket no longer exists, pass null as <paramref name="bucket"/> to evaluate only the caller's own policies.
     /// </summary>
     public ValueTask<bool> IsAllowedAsync(
         VerifiedRequest request, S3OperationDefinition definition, AccessRequirement requirement, BucketRecord? bucket, CancellationToken cancellationToken)
@@ -125,8 +137,8 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules, Upl
     public ValueTask<bool> IsAllowedOnVersionAsync(S3Request request, AccessRequirement requirement, ObjectRecord version, CancellationToken cancellationToken)
         => rules.IsAllowedAsync(new AuthorizationRequest(request.Verified, request.Definition, requirement, request.Bucket, version), cancellationToken);
 
-    /// <summary>Checks an additional permission on the bucket being created.</summary>
-    public ValueTask<bool> IsAllowedOnNewBucketAsync(S3Request request, string action, ReadOnlyMemory<byte> document, CancellationToken cancellationToken)
+    /// <summary>Checks an additional permission on the bucket being created. Returns null if it is allowed.</summary>
+    public ValueTask<S3Error?> RequireOnNewBucketAsync(S3Request request, string action, ReadOnlyMemory<byte> document, CancellationToken cancellationToken)
         => GrantAsync(
             request,
             new AuthorizationRequest(
@@ -136,65 +148,77 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules, Upl
             },
             cancellationToken);
 
-    /// <summary>Checks an additional permission on the copy source.</summary>
-    public ValueTask<bool> IsAllowedOnSourceAsync(S3Request request, AccessRequirement requirement, CancellationToken cancellationToken)
+    /// <summary>Checks an additional permission on the copy source. Returns null if it is allowed.</summary>
+    public ValueTask<S3Error?> RequireOnSourceAsync(S3Request request, AccessRequirement requirement, CancellationToken cancellationToken)
         => GrantAsync(
             request,
             new AuthorizationRequest(request.Verified, request.Definition, requirement, request.SourceBucket, request.SourceObject),
             cancellationToken);
+
+    /// <summary>Returns true if the permission overwrites or deletes an object, and the bucket's ACL can grant it.</summary>
+    public static bool ReplacesObject(AccessRequirement requirement)
+        => requirement is { Action: "s3:PutObject" or "s3:DeleteObject", Permission: AclPermission.Write, Key: not null };
 
     /// <summary>Returns NoSuchBucket, or InvalidBucketName if the name is invalid.</summary>
     public static S3Error MissingBucket(string bucket)
         => BucketName.CouldExist(bucket) ? S3Errors.NoSuchBucket.With("BucketName", bucket) : BucketName.ToError(bucket);
 
     /// <summary>Checks an additional permission that a write depends on, and includes it in the request's rechecks.</summary>
-    private async ValueTask<bool> GrantAsync(S3Request request, AuthorizationRequest check, CancellationToken cancellationToken)
+    private async ValueTask<S3Error?> GrantAsync(S3Request request, AuthorizationRequest check, CancellationToken cancellationToken)
     {
-        if (!await rules.IsAllowedAsync(check, cancellationToken))
+        if (await RequireAsync(check, cancellationToken) is { } denial)
         {
-            return false;
+            return denial;
         }
 
         request.AddGranted(check);
-        return true;
+        return null;
     }
 
+    private async ValueTask<S3Error?> RequireAsync(AuthorizationRequest check, CancellationToken cancellationToken)
+        => await rules.IsAllowedAsync(check, cancellationToken) ? null : await explainer.DenyAsync(check, cancellationToken);
+
     /// <summary>Checks the permission and any additional permissions that the request headers require.</summary>
-    private async ValueTask<bool> IsAllowedAsync(AuthorizationRequest check, CancellationToken cancellationToken)
+    private async ValueTask<S3Error?> FindDenialAsync(AuthorizationRequest check, CancellationToken cancellationToken)
     {
         // For an operation such as DeleteObjects, the handler authorizes each object key separately.
         if (check.Requirement.IsPerKey)
         {
-            return true;
+            return null;
         }
 
         if (!await rules.IsAllowedAsync(check, cancellationToken))
         {
-            return false;
+            return await explainer.DenyAsync(check, cancellationToken);
         }
 
         if (check.Requirement.IsCopySource || check.Definition.HeaderActions.IsEmpty
             || AccessRules.HasNoPolicy(check.Caller, check.Bucket is { } bucket ? BucketAccess.ForBucket(bucket) : BucketAccess.Default))
         {
-            return true;
+            return null;
         }
 
         foreach (var (header, action, neutral) in check.Definition.HeaderActions)
         {
-            if (check.Request.Header(header) is { } value && !value.Equals(neutral, StringComparison.OrdinalIgnoreCase)
-                && !await rules.IsAllowedAsync(check.WithRequirement(check.Requirement with { Action = action, AppliesToNewObject = true }), cancellationToken))
+            if (check.Request.Header(header) is not { } value || value.Equals(neutral, StringComparison.OrdinalIgnoreCase))
             {
-                return false;
+                continue;
+            }
+
+            var additional = check.WithRequirement(check.Requirement with { Action = action, AppliesToNewObject = true });
+            if (await RequireAsync(additional, cancellationToken) is { } denial)
+            {
+                return denial.WithCause($"The {header} header requires {action}. {denial.Cause}");
             }
         }
 
-        return true;
+        return null;
     }
 
     private async ValueTask<string?> FindRequiredOwnerAsync(AuthorizationRequest check, CancellationToken cancellationToken)
     {
         var id = S3Request.IdOf(check.Caller);
-        return check.Requirement is { Action: "s3:PutObject" or "s3:DeleteObject", Permission: AclPermission.Write, Key: not null }
+        return ReplacesObject(check.Requirement)
             && check.Bucket?.OwnerId != id
             && !await rules.IsAllowedAsync(check with { IncludesOtherOwners = true }, cancellationToken)
                 ? id
@@ -205,10 +229,13 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules, Upl
         BucketRecord bucket, AccessRequirement requirement, string accountId, CancellationToken cancellationToken)
         => await metadata.FindObjectAsync(bucket.BucketId, requirement.Key ?? "", cancellationToken) is { } replaced && replaced.Acl.OwnerId != accountId;
 
-    private static bool IsOtherOwnerExpected(VerifiedRequest request, AccessRequirement requirement, BucketRecord bucket)
-        => request.Header(requirement.IsCopySource ? "x-amz-source-expected-bucket-owner" : "x-amz-expected-bucket-owner") is { } expected
-            && expected != bucket.OwnerId
-            && expected != AccountNumber.Of(bucket.OwnerId);
+    private static S3Error? FindUnexpectedOwner(VerifiedRequest request, AccessRequirement requirement, BucketRecord bucket)
+    {
+        var header = requirement.IsCopySource ? "x-amz-source-expected-bucket-owner" : "x-amz-expected-bucket-owner";
+        return request.Header(header) is { } expected && expected != bucket.OwnerId && expected != AccountNumber.Of(bucket.OwnerId)
+            ? S3Errors.AccessDenied.WithCause($"The {header} header is {LogText.Quote(expected)}, but the owner is {AccountNumber.Of(bucket.OwnerId)}.")
+            : null;
+    }
 
     /// <summary>Returns true if a policy condition could depend on the request body.</summary>
     private static bool NeedsDocument(in AuthorizationRequest check, BucketAccess access)

@@ -68,6 +68,9 @@ internal interface IPrincipalPolicies
 {
     /// <summary>Returns the caller's policies, or <see cref="PrincipalPolicies.None"/>.</summary>
     ValueTask<PrincipalPolicies> FindAsync(Caller.Account caller, CancellationToken cancellationToken);
+
+    /// <summary>Like <see cref="FindAsync"/>, but also sets each policy's <see cref="PolicyDocument.Name"/>, for an explanation.</summary>
+    ValueTask<PrincipalPolicies> FindNamedAsync(Caller.Account caller, CancellationToken cancellationToken) => FindAsync(caller, cancellationToken);
 }
 
 /// <summary>Returns no policies for any principal.</summary>

@@ -17,20 +17,36 @@ internal sealed partial class IdentityPolicies(IMetadataStore metadata, TimeProv
     private static readonly PrincipalPolicies Denied = new([PolicyCache.DenyAll]);
 
     private static readonly ImmutableArray<PolicyDocument> AllowAll =
-        [PolicyDocument.Parse("""{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"}]}""", PolicyKind.Identity)];
+    [
+        PolicyDocument.Parse("""{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"}]}""", PolicyKind.Identity) with
+        {
+            Name = "the account root's implicit policy",
+        },
+    ];
 
     private long _warnedMinute;
 
     /// <inheritdoc/>
-    public async ValueTask<PrincipalPolicies> FindAsync(Caller.Account caller, CancellationToken cancellationToken)
+    public ValueTask<PrincipalPolicies> FindAsync(Caller.Account caller, CancellationToken cancellationToken)
+        => LoadAsync(new Loader(metadata, caller.AccountId), caller, cancellationToken);
+
+    /// <inheritdoc/>
+    public ValueTask<PrincipalPolicies> FindNamedAsync(Caller.Account caller, CancellationToken cancellationToken)
+        => LoadAsync(new Loader(metadata, caller.AccountId) { SetsNames = true }, caller, cancellationToken);
+
+    private async ValueTask<PrincipalPolicies> LoadAsync(Loader loader, Caller.Account caller, CancellationToken cancellationToken)
     {
-        var loader = new Loader(metadata, caller.AccountId);
         var key = caller.KeyPolicy is { } text ? loader.Compile(text, "the policy of the access key") : null;
         var identity = await FindIdentityPoliciesAsync(loader, caller, cancellationToken);
         var session = await FindSessionPoliciesAsync(loader, caller, cancellationToken);
         if (loader.Problem is not { } problem)
         {
             return new PrincipalPolicies(identity, session) { Key = key, RecordCount = loader.RecordCount };
+        }
+
+        if (loader.SetsNames)
+        {
+            return new PrincipalPolicies([PolicyCache.DenyAll with { Name = $"a policy limit: {problem.TrimEnd('.')}" }]);
         }
 
         var minute = time.GetUtcNow().UtcTicks / TimeSpan.TicksPerMinute;
@@ -82,7 +98,7 @@ internal sealed partial class IdentityPolicies(IMetadataStore metadata, TimeProv
             {
                 if (found.IsDisabled)
                 {
-                    return Denied.Identity;
+                    return loader.SetsNames ? [PolicyCache.DenyAll with { Name = $"the disabled group {found.Name}" }] : Denied.Identity;
                 }
 
                 var first = policies.Count;
@@ -109,6 +125,7 @@ internal sealed partial class IdentityPolicies(IMetadataStore metadata, TimeProv
     private static async ValueTask AddAsync(
         Loader loader, ImmutableArray<PolicyDocument>.Builder policies, IdentityRecord identity, CancellationToken cancellationToken)
     {
+        var first = policies.Count;
         foreach (var (name, text) in identity.InlinePolicies)
         {
             policies.Add(loader.Compile(text, name));
@@ -122,6 +139,13 @@ internal sealed partial class IdentityPolicies(IMetadataStore metadata, TimeProv
         foreach (var arn in identity.Directory?.DeclaredPolicies ?? [])
         {
             policies.Add(await loader.GetManagedAsync(arn, cancellationToken));
+        }
+
+        for (var index = first; loader.SetsNames && index < policies.Count; index++)
+        {
+            var kind = index - first < identity.InlinePolicies.Count ? "the inline policy " : "";
+            var holder = $"{identity.Kind.ToString().ToLowerInvariant()} {identity.Name}";
+            policies[index] = policies[index] with { Name = $"{kind}{policies[index].Name} of {holder}" };
         }
     }
 
@@ -150,6 +174,8 @@ internal sealed partial class IdentityPolicies(IMetadataStore metadata, TimeProv
     {
         private long _bytes;
 
+        public bool SetsNames { get; init; }
+
         public int RecordCount { get; private set; }
 
         public string? Problem { get; private set; }
@@ -166,13 +192,13 @@ internal sealed partial class IdentityPolicies(IMetadataStore metadata, TimeProv
         {
             if (ManagedPolicy.FindAwsManaged(arn) is { } common)
             {
-                return common.Compiled;
+                return NameManaged(common.Compiled, arn);
             }
 
             // A session can refer to a policy that has since been deleted.
             return IdentityArn.TryParse(arn) is { } parsed && await FindAsync(IdentityKind.Policy, parsed.Name, cancellationToken) is { } policy
-                ? Compile(policy.Document ?? "", arn)
-                : PolicyCache.DenyAll;
+                ? NameManaged(Compile(policy.Document ?? "", arn), arn)
+                : NameManaged(PolicyCache.DenyAll, arn);
         }
 
         public PolicyDocument Compile(string text, string name)
@@ -184,8 +210,11 @@ internal sealed partial class IdentityPolicies(IMetadataStore metadata, TimeProv
             }
 
             Count(policy.SizeBytes);
-            return policy;
+            return SetsNames ? policy with { Name = name } : policy;
         }
+
+        private PolicyDocument NameManaged(PolicyDocument policy, string arn)
+            => SetsNames ? policy with { Name = $"the {(ReferenceEquals(policy, PolicyCache.DenyAll) ? "deleted" : "managed")} policy {arn}" } : policy;
 
         private void Count(long bytes)
         {

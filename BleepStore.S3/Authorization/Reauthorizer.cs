@@ -52,9 +52,9 @@ internal sealed class Reauthorizer(VerifiedRequest.Verifier verifier, Authorizer
                 check = check with { Bucket = bucket, Object = await FindObjectAsync(check, bucket, cancellationToken) };
             }
 
-            if (!await authorizer.IsStillAllowedAsync(check, cancellationToken))
+            if (await authorizer.FindRevocationAsync(check, cancellationToken) is { } denial)
             {
-                throw new S3Exception(S3Errors.AccessDenied);
+                throw new S3Exception(denial.WithCause($"A permission was revoked while the request was in progress. {denial.Cause}"));
             }
         }
 

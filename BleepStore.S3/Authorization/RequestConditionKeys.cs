@@ -36,6 +36,15 @@ internal sealed class RequestConditionKeys(AuthorizationRequest authorization, S
             : [];
     }
 
+    /// <summary>Returns true if a normalized key's value comes from the request or its time, and not from the caller, bucket or object.</summary>
+    public static bool VariesByRequest(string key)
+        => key is "aws:currenttime" or "aws:epochtime" or "aws:referer" or "aws:securetransport" or "aws:sourceip" or "aws:useragent"
+                or "s3:authtype" or "s3:delimiter" or "s3:if-match" or "s3:if-none-match" or "s3:locationconstraint" or "s3:max-keys"
+                or "s3:objectcreationoperation" or "s3:prefix" or "s3:signatureage" or "s3:signatureversion" or "s3:versionid"
+            || key.StartsWith("s3:x-amz-", StringComparison.Ordinal)
+            || key.StartsWith("s3:object-lock-", StringComparison.Ordinal)
+            || key.StartsWith("s3:requestobjecttag", StringComparison.Ordinal);
+
     private static ImmutableArray<string> Of(string? value) => value is null ? [] : [value];
 
     private ImmutableArray<string> FindTag(string prefix, string name) => prefix switch

@@ -2,6 +2,7 @@ using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Authorization;
 
@@ -12,6 +13,9 @@ namespace BleepStore.S3.Authorization;
 internal static class RequesterPays
 {
     private const string Header = "x-amz-request-payer";
+
+    public static readonly S3Error Unpaid = S3Errors.AccessDenied.WithCause(
+        $"The bucket has Requester Pays enabled, so other accounts must sign their requests and send '{Header}: requester'.");
 
     /// <summary>Returns true if the requester is charged.</summary>
     /// <param name="isDenied">
@@ -25,7 +29,7 @@ internal static class RequesterPays
         return isCharged && !isDenied;
     }
 
-    private static bool IsCharged(Caller caller, BucketRecord? bucket)
+    public static bool IsCharged(Caller caller, BucketRecord? bucket)
         => bucket is not null
             && RequestPayment.Document.Find(bucket)?.Payer == RequestPayment.Requester
             && !(caller is Caller.Account account && account.AccountId == bucket.OwnerId);

@@ -84,6 +84,7 @@ internal sealed class Exchange(HttpContext context, string requestId)
         Key = Incoming?.Key,
         Status = response.Status,
         ErrorCode = response.Error?.Code,
+        Cause = response.Cause,
         BytesReceived = IsNested ? 0 : Context.Request.ContentLength ?? 0,
         BytesSent = BytesSent,
         Duration = duration,

@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using System.Diagnostics;
 using System.Text;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
@@ -135,7 +136,9 @@ internal sealed partial class QueryPipeline(
         using var span = RequestTracing.Start(action.Name, exchange.RequestId, bucket: null);
         var request = exchange.Request = new QueryRequest(form, caller, incoming);
         using var guard = signer is null ? null : AccessGuard.Enter(token => RecheckAsync(signer.Value, form, incoming, action, token));
-        return await authorizer.AuthorizeAsync(request, action, cancellationToken) ?? await ExecuteAsync(request, action, cancellationToken);
+        var response = await authorizer.AuthorizeAsync(request, action, cancellationToken) ?? await ExecuteAsync(request, action, cancellationToken);
+        RequestTracing.SetCause(span, response.Error?.Cause);
+        return response;
     }
 
     private async ValueTask<QueryResponse> ExecuteAsync(QueryRequest request, QueryAction action, CancellationToken cancellationToken)
@@ -155,7 +158,7 @@ internal sealed partial class QueryPipeline(
         var caller = (await verifier.RefreshAsync(signer, cancellationToken)).Credential.Caller;
         if (await authorizer.AuthorizeAsync(new QueryRequest(form, caller, incoming), action, cancellationToken) is { } denial)
         {
-            throw new QueryException(denial);
+            throw new QueryException(denial.WithCause($"A permission was revoked while the request was in progress. {denial.Cause}"));
         }
     }
 
@@ -220,6 +223,7 @@ internal sealed partial class QueryPipeline(
             Action = action?.Name,
             Status = result is null ? null : result.Error?.Status ?? StatusCodes.Status200OK,
             Error = result?.Error?.Code,
+            Cause = result?.Error?.Cause,
             IsFailedSignIn = action is { IsSigned: false } && result?.Error is { Status: < 500 },
         };
         record.SetCaller(exchange.Caller);
@@ -252,6 +256,7 @@ internal sealed partial class QueryPipeline(
             Key = null,
             Status = result.Error?.Status ?? StatusCodes.Status200OK,
             ErrorCode = result.Error?.Code,
+            Cause = result.Error?.Cause,
             BytesReceived = context.Request.ContentLength ?? 0,
             BytesSent = sent,
             Duration = duration,
@@ -263,6 +268,7 @@ internal sealed partial class QueryPipeline(
             Rejection = exchange.Rejection,
             Context = context,
         };
+        RequestTracing.SetCause(Activity.Current, summary.Cause);
         foreach (var observer in _observers)
         {
             observer.Completed(summary);
@@ -271,7 +277,7 @@ internal sealed partial class QueryPipeline(
 
     private static QueryError ToQueryError(S3Error error) => error.Status switch
     {
-        403 => QueryErrors.AccessDenied.WithMessage(error.Message),
+        403 => QueryErrors.AccessDenied.WithMessage(error.Message).WithCause(error.Cause),
         503 => QueryErrors.ServiceUnavailable,
         >= 500 => QueryErrors.InternalFailure,
 

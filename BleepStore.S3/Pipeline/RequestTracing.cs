@@ -61,6 +61,8 @@ internal static class RequestTracing
     /// </summary>
     public static void Finish(Activity? activity, in RequestSummary summary)
     {
+        // A website request has no operation span.
+        SetCause(activity ?? Activity.Current, summary.Cause);
         if (activity is null)
         {
             return;
@@ -81,6 +83,15 @@ internal static class RequestTracing
         }
 
         activity.Dispose();
+    }
+
+    /// <summary>Records why a request was rejected, if it was.</summary>
+    public static void SetCause(Activity? activity, string? cause)
+    {
+        if (cause is not null && activity is { IsAllDataRequested: true })
+        {
+            activity.SetTag("s3.cause", cause);
+        }
     }
 
     /// <summary>Starts a span for a metadata call. Returns null outside a traced request.</summary>

@@ -61,8 +61,7 @@ internal sealed partial class S3Pipeline(
             response = await admission.AdmitResponseAsync(exchange, response, context.RequestAborted);
             if (response.Status is >= 400 and (< 500 or 501) && exchange.Bucket is null && exchange.Incoming?.Bucket is { } bucket)
             {
-                // The request was rejected before its bucket was loaded. Load the bucket now so that the request appears in the bucket's
-                // access log.
+                // A request that was rejected before its bucket was loaded must still appear in the bucket's access log.
                 exchange.Bucket = await metadata.FindBucketAsync(bucket, context.RequestAborted);
             }
 
@@ -274,7 +273,7 @@ internal sealed partial class S3Pipeline(
         exchange.IsRequesterCharged = RequesterPays.Charges(verified, authorization, out var isUnpaid);
         if (isUnpaid)
         {
-            return S3Errors.AccessDenied;
+            return RequesterPays.Unpaid;
         }
 
         if (await admission.AdmitRequestAsync(exchange, definition, authorization, cancellationToken) is { } overload)

@@ -162,7 +162,7 @@ internal sealed partial class S3ResponseWriter(RequestAdmission admission, TimeP
 
         document.Start("Error");
         document.Element("Code", error.Code);
-        document.Element("Message", error.Message);
+        document.Element("Message", ToXmlText(error.Message));
         foreach (var (name, value) in error.Details)
         {
             document.Element(name, ToXmlText(value));
@@ -173,7 +173,7 @@ internal sealed partial class S3ResponseWriter(RequestAdmission admission, TimeP
         document.End();
     }
 
-    // Error details can contain client input. Replace invalid XML characters so that the client can still parse the error code.
+    // Messages and details can contain client input. Replace invalid XML characters so that the client can still parse the error code.
     private static string ToXmlText(string value)
         => string.Create(value.Length, value, static (text, source) =>
         {

@@ -77,7 +77,9 @@ internal sealed class PostPolicy
             var value = condition.Field.Equals("bucket", StringComparison.OrdinalIgnoreCase) ? bucket : form.Find(condition.Field);
             if (!condition.IsMetBy(value))
             {
-                throw Denied($"Policy Condition failed: {condition}");
+                // The condition's value can be a session token or a customer key, so the cause names only the field.
+                var cause = $"The form field {LogText.Quote(condition.Field)} does not meet its condition in the POST policy.";
+                throw new S3Exception(Denied($"Policy Condition failed: {condition}").Error.WithCause(cause));
             }
         }
 

@@ -10,6 +10,8 @@ internal static class AccessKeys
     private const int MaxAccessKeyLength = 128;
     private const int MinSecretLength = 8;
     private const int MaxSecretLength = 256;
+    private const int GeneratedKeyLength = 20;
+    private const int MaxShownCharacters = 4;
 
     // Slashes, colons and commas are excluded because they are separators in credential scopes and Authorization headers.
     /// <summary>Describes valid access keys, for error messages.</summary>
@@ -21,6 +23,16 @@ internal static class AccessKeys
     public static bool IsAccessKey(string text)
         => text.Length is >= MinAccessKeyLength and <= MaxAccessKeyLength
             && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-' or '@' or '+' or '=');
+
+    /// <summary>
+    /// Masks an unknown access key ID, because the user may have entered a secret key in its place. A value that looks like a generated access
+    /// key ID (20 characters, starting with AKIA or ASIA) is left unmasked.
+    /// </summary>
+    public static string Mask(string accessKey)
+        => accessKey.Length == GeneratedKeyLength
+            && (accessKey.StartsWith("AKIA", StringComparison.Ordinal) || accessKey.StartsWith("ASIA", StringComparison.Ordinal))
+            ? accessKey
+            : accessKey[..Math.Min(MaxShownCharacters, accessKey.Length / 4)] + "***";
 
     public static bool IsSecretKey(string text)
         => text.Length is >= MinSecretLength and <= MaxSecretLength && text.All(c => c is > ' ' and <= '~');

@@ -84,13 +84,13 @@ internal sealed class StoreCredentialLookup(
         var grant = cached?.Grant ?? tokens.TryOpen(token);
         if (grant is null || grant.AccessKey != accessKey)
         {
-            throw new S3Exception(S3Errors.InvalidToken);
+            throw new S3Exception(S3Errors.InvalidToken.WithCause("The session token is corrupt, or belongs to another access key or store."));
         }
 
         if (grant.Session.ExpiresAt <= time.GetUtcNow())
         {
             _sessionCache.TryRemove(token, out _);
-            throw new S3Exception(S3Errors.ExpiredToken);
+            throw new S3Exception(S3Errors.ExpiredToken.WithCause($"The session expired at {RequestTime.ToExtended(grant.Session.ExpiresAt)}."));
         }
 
         var parent = grant.ParentAccessKey is null ? null : await FindAsync(grant.ParentAccessKey, cancellationToken);
@@ -124,6 +124,14 @@ internal sealed class StoreCredentialLookup(
         Reserve(credential.KeyPolicy, principal);
         AddToCache(_sessionCache, MaxCachedSessions, token, new CachedSession(grant, principal, credential));
         return credential;
+    }
+
+    public ValueTask<string?> FindRejectionCauseAsync(string accessKey, string? token, CancellationToken cancellationToken)
+    {
+        var causes = new CredentialCauses(metadata, external, time);
+        return token is not null && tokens.TryOpen(token) is { } grant
+            ? causes.FindForSessionAsync(grant, cancellationToken)
+            : causes.FindForKeyAsync(accessKey, cancellationToken);
     }
 
     // The key of an OpenID Connect user acts as a role session, and ends with the role or the provider.

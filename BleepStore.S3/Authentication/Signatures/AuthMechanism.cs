@@ -37,7 +37,9 @@ internal static class AuthMechanisms
         }
 
         // An empty Authorization header is a failed authentication attempt, not an anonymous request.
-        return authorization.ToString() is { Length: > 0 } text ? FromHeader(text, signatureV2) : throw new S3Exception(S3Errors.AccessDenied);
+        return authorization.ToString() is { Length: > 0 } text
+            ? FromHeader(text, signatureV2)
+            : throw new S3Exception(S3Errors.AccessDenied.WithCause("The Authorization header is empty."));
     }
 
     public static S3Exception NotSupported() => new(S3Errors.InvalidRequest.WithMessage(

@@ -89,4 +89,8 @@ internal interface ICredentialLookup
     /// <exception cref="S3Exception">InvalidToken if the token belongs to another store or access key. ExpiredToken if it has expired.</exception>
     ValueTask<Credential?> FindSessionAsync(string accessKey, string token, CancellationToken cancellationToken)
         => throw new S3Exception(S3Errors.InvalidToken);
+
+    /// <summary>Explains to operators why a credential was not found or is not active. Returns null if the reason is unknown.</summary>
+    /// <param name="token">The session token, or null for a long-term key.</param>
+    ValueTask<string?> FindRejectionCauseAsync(string accessKey, string? token, CancellationToken cancellationToken) => ValueTask.FromResult<string?>(null);
 }

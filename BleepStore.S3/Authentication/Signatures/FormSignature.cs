@@ -46,7 +46,7 @@ internal sealed record FormSignature
 
         if (!IsV4 && AccessKey is null && Signature is null)
         {
-            throw new S3Exception(S3Errors.AccessDenied);
+            throw new S3Exception(S3Errors.AccessDenied.WithCause("The form has a policy but no signature."));
         }
 
         if (IsV4)

@@ -41,16 +41,24 @@ internal static class RequestTime
         if ((time - now).Duration() > MaxSkew)
         {
             throw new S3Exception(S3Errors.RequestTimeTooSkewed
+                .WithCause(DescribeSkew(time, now))
                 .With("RequestTime", asSent.ToString())
                 .With("ServerTime", ToExtended(now))
                 .With("MaxAllowedSkewMilliseconds", MaxSkew.TotalMilliseconds.ToString(CultureInfo.InvariantCulture)));
         }
     }
 
+    /// <summary>Describes the difference between the clocks, for operators.</summary>
+    public static string DescribeSkew(DateTimeOffset time, DateTimeOffset now) => string.Create(
+        CultureInfo.InvariantCulture,
+        $"The client's clock is {(time - now).Duration().TotalMinutes:F0} minutes {(time > now ? "ahead of" : "behind")} the server's: "
+        + $"the request was signed at {ToExtended(time)} and received at {ToExtended(now)}. Synchronize the clocks.");
+
     /// <summary>Creates the error for an expired presigned URL.</summary>
     public static S3Exception Expired(string? lifetimeSeconds, DateTimeOffset expires, DateTimeOffset now)
     {
-        var error = S3Errors.AccessDenied.WithMessage("Request has expired");
+        var error = S3Errors.AccessDenied.WithMessage("Request has expired")
+            .WithCause($"The presigned URL expired at {ToExtended(expires)}. The server's time is {ToExtended(now)}.");
         error = lifetimeSeconds is null ? error : error.With("X-Amz-Expires", lifetimeSeconds);
         return new S3Exception(error.With("Expires", ToExtended(expires)).With("ServerTime", ToExtended(now)));
     }

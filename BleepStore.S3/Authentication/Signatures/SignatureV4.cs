@@ -27,9 +27,22 @@ internal static class SignatureV4
         var error = Mismatch(claim.Credential.AccessKey, toSign.Written, claim.Signature.ToString())
             .With("CanonicalRequest", Encoding.UTF8.GetString(canonical.Written))
             .With("CanonicalRequestBytes", SpacedHex(canonical.Written));
+        if (MismatchCauses.Find(request, claim, payloadHash, signingKey, canonical.Written.Length) is { } cause)
+        {
+            error = error.WithCause($"The signature for the access key {LogText.Quote(claim.Credential.AccessKey)} does not match. {cause}");
+        }
+
         throw new S3Exception(FindDroppedHeader(request, claim.SignedHeaders.Span) is { } dropped
             ? error.WithMessage($"{error.Message} The signed header {dropped} is missing. A proxy may have dropped it because of the underscore or dot.")
             : error);
+    }
+
+    /// <summary>Returns true if the signature covers exactly this request.</summary>
+    public static bool Covers(IncomingRequest request, in SignatureV4Claim claim, ReadOnlySpan<char> payloadHash, ReadOnlySpan<byte> signingKey)
+    {
+        using var canonical = CanonicalRequest.Write(request, claim, payloadHash);
+        using var toSign = WriteStringToSign(claim, canonical.Written);
+        return Matches(signingKey, toSign.Written, claim.Signature.Span);
     }
 
     // By default, nginx silently drops a header whose name contains an underscore or a dot, as metadata names often do.
@@ -100,6 +113,8 @@ internal static class SignatureV4
 
     /// <summary>Creates a SignatureDoesNotMatch error with the details common to SigV2 and SigV4.</summary>
     public static S3Error Mismatch(string accessKey, ReadOnlySpan<byte> stringToSign, string signature) => S3Errors.SignatureDoesNotMatch
+        .WithCause($"The signature for the access key {LogText.Quote(accessKey)} does not match. "
+            + "The secret key is probably wrong. Otherwise, something changed the request after it was signed.")
         .With("AWSAccessKeyId", accessKey)
         .With("StringToSign", Encoding.UTF8.GetString(stringToSign))
         .With("SignatureProvided", signature)

@@ -57,13 +57,15 @@ internal readonly record struct CredentialScope
         var scope = Split(text, location);
         if (!scope.ServiceName.SequenceEqual(Service))
         {
-            throw scope.Malformed($"incorrect service \"{scope.ServiceName}\". This endpoint belongs to \"s3\".", location);
+            var error = scope.Malformed($"incorrect service \"{scope.ServiceName}\". This endpoint belongs to \"s3\".", location).Error;
+            throw new S3Exception(error.WithCause($"The request is signed for the service {LogText.Quote(scope.ServiceName.ToString())} instead of 's3'."));
         }
 
         if (!scope.Region.SequenceEqual(expectedRegion) && expectedRegion != AnyRegion)
         {
             var error = scope.Malformed($"the region '{scope.Region}' is wrong; expecting '{expectedRegion}'", location).Error;
-            throw new S3Exception(error.With("Region", expectedRegion));
+            var cause = $"The request is signed for the region {LogText.Quote(scope.Region.ToString())}, but server.region is '{expectedRegion}'.";
+            throw new S3Exception(error.With("Region", expectedRegion).WithCause(cause));
         }
 
         return scope.WithDate(location);

@@ -63,6 +63,7 @@ internal static class SignatureV4Query
         if (signedAt - now > RequestTime.MaxSkew)
         {
             throw new S3Exception(S3Errors.AccessDenied
+                .WithCause(RequestTime.DescribeSkew(signedAt, now))
                 .WithMessage("Request is not valid yet").With("ServerTime", RequestTime.ToExtended(now)));
         }
 

@@ -91,5 +91,7 @@ internal static class SignedHeaderList
 
     private static S3Exception NotSigned(IEnumerable<string> names) => new(S3Errors.AccessDenied
         .WithMessage("There were headers present in the request which were not signed")
+        .WithCause($"The signature does not cover the headers {LogText.Quote(string.Join(", ", names))}. "
+            + "A proxy added them, or the client added them to a presigned URL.")
         .With("HeadersNotSigned", string.Join(", ", names)));
 }

@@ -182,8 +182,8 @@ internal sealed partial class VerifiedRequest
             BatchBudget = request.BatchBudget,
         };
 
-        /// <summary>Creates a request that the server makes itself, on behalf of a caller who was authenticated when storing a rule.</summary>
-        public static VerifiedRequest ForAuthor(IncomingRequest request, Caller.Account author, DateTimeOffset now)
+        /// <summary>Creates a request that the server makes itself, on behalf of a rule's author or for a policy check.</summary>
+        public static VerifiedRequest ForAuthor(IncomingRequest request, Caller author, DateTimeOffset now)
             => new(request, signer: null, FormPayload, isPresigned: false, now) { Caller = author };
 
         /// <summary>
@@ -202,7 +202,15 @@ internal sealed partial class VerifiedRequest
         public async ValueTask<Signer> RefreshAsync(Signer signer, CancellationToken cancellationToken)
             => await FindAsync(signer.Credential.AccessKey, signer.SessionToken, cancellationToken) is { Active: true } current && signer.IsSameAs(current)
                 ? signer with { Credential = current }
-                : throw new S3Exception(S3Errors.InvalidAccessKeyId.With("AWSAccessKeyId", signer.Credential.AccessKey));
+                : throw await RevokedAsync(signer, cancellationToken);
+
+        private async ValueTask<S3Exception> RevokedAsync(Signer signer, CancellationToken cancellationToken)
+        {
+            var accessKey = signer.Credential.AccessKey;
+            var reason = await credentials.FindRejectionCauseAsync(accessKey, signer.SessionToken, cancellationToken) ?? "Its secret or owner changed.";
+            return new S3Exception(S3Errors.InvalidAccessKeyId.With("AWSAccessKeyId", accessKey)
+                .WithCause($"The credential was revoked while the request was in progress. {reason}"));
+        }
 
         private ValueTask<Credential?> FindAsync(string accessKey, string? token, CancellationToken cancellationToken)
             => token is null ? credentials.FindAsync(accessKey, cancellationToken) : credentials.FindSessionAsync(accessKey, token, cancellationToken);
@@ -246,7 +254,8 @@ internal sealed partial class VerifiedRequest
             var credential = await FindAsync(accessKey, token, cancellationToken);
             if (credential is not { Active: true })
             {
-                throw new S3Exception(S3Errors.InvalidAccessKeyId.With("AWSAccessKeyId", accessKey));
+                var cause = await credentials.FindRejectionCauseAsync(accessKey, token, cancellationToken);
+                throw new S3Exception(S3Errors.InvalidAccessKeyId.With("AWSAccessKeyId", accessKey) with { Cause = cause });
             }
 
             // The default secret is publicly known, so check the client address on every request. Checking the listen address at startup is

@@ -57,7 +57,7 @@ internal sealed partial class PutBucketPolicy(BucketConfigurations configuration
 
         if (BucketAccess.ForBucket(request.Bucket).Block.BlockPublicPolicy && PublicPolicy.IsPublic(accepted.Policy))
         {
-            return S3Errors.AccessDenied.WithMessage("Public policies are prevented by the BlockPublicPolicy setting of the bucket's public access block.");
+            return DenialMessage.ForPublicAccessBlock(request, request.Bucket, "s3:PutBucketPolicy", "policies", "BlockPublicPolicy");
         }
 
         if (LocksOutCaller(request, accepted.Policy))

@@ -62,9 +62,9 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
         }
 
         var tags = configuration?.Child("Tags") is { } element ? Tags.FromCreateBucketXml(element) : [];
-        if (!tags.IsEmpty && !await authorizer.IsAllowedOnNewBucketAsync(request, "s3:TagResource", document, cancellationToken))
+        if (!tags.IsEmpty && await authorizer.RequireOnNewBucketAsync(request, "s3:TagResource", document, cancellationToken) is { } denial)
         {
-            return S3Errors.AccessDenied;
+            return denial;
         }
 
         var requestedAcl = await acls.FromHeadersAsync(request, request.CallerId, bucketOwnerId: null, cancellationToken);
@@ -164,14 +164,10 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
             }
 
             // Re-creating a bucket must not bypass the PutBucketAcl permission or the bucket's ACL restrictions.
-            if (hasRequestedAcl && !await authorizer.IsAllowedAsync(
-                request.Verified,
-                Definition,
-                AccessRequirement.OnBucket("s3:PutBucketAcl", AclPermission.WriteAcp, request.Incoming),
-                existing,
-                cancellationToken))
+            var setAcl = AccessRequirement.OnBucket("s3:PutBucketAcl", AclPermission.WriteAcp, request.Incoming);
+            if (hasRequestedAcl && await authorizer.RequireAsync(request, setAcl, existing, cancellationToken) is { } denial)
             {
-                return S3Errors.AccessDenied;
+                return denial;
             }
 
             if (hasRequestedAcl)

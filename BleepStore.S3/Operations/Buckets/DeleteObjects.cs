@@ -85,9 +85,16 @@ internal sealed class DeleteObjects(IMetadataStore metadata, ObjectDeleter delet
             entry.Error = OutcomeErrors.Map(outcome.Status, entry.Key);
         }
 
-        return CreateResponse(entries, isQuiet)
-            .WithDeletedKeys([.. accepted.Where(entry => entry.Error is null).Select(entry => (entry.Key, entry.VersionId ?? entry.Outcome?.VersionId))]);
+        var deleted = accepted.Where(entry => entry.Error is null).Select(entry => (entry.Key, entry.VersionId ?? entry.Outcome?.VersionId));
+        return CreateResponse(entries, isQuiet).WithDeletedKeys([.. deleted], FindCause(entries));
     }
+
+    // The response's status is 200, so only the cause shows an operator that keys were denied.
+    private static string? FindCause(ImmutableArray<Entry> entries)
+        => entries.FirstOrDefault(entry => entry.Error?.Cause is not null) is { } first
+            ? $"Denied {entries.Count(entry => entry.Error?.Cause is not null)} of {entries.Length} keys, "
+                + $"first {LogText.Quote(first.Key)}. {first.Error?.Cause}"
+            : null;
 
     /// <summary>Returns the valid, authorized entries and records an error on the rest.</summary>
     private async ValueTask<ImmutableArray<Entry>> AuthorizeEntriesAsync(
@@ -103,10 +110,11 @@ internal sealed class DeleteObjects(IMetadataStore metadata, ObjectDeleter delet
 
             var requirement = AccessRequirement.OnKeyVersion(entry.VersionId, request.Incoming) with { Key = entry.Key, IfMatch = entry.IfMatch };
             var bypass = bypasses && entry.VersionId is not null ? requirement with { Action = GovernanceBypass.Action, Permission = null } : null;
-            if (!await authorizer.IsAllowedAsync(request.Verified, Definition, requirement, request.Bucket, cancellationToken)
-                || (bypass is not null && !await authorizer.IsAllowedAsync(request.Verified, Definition, bypass, request.Bucket, cancellationToken)))
+            var denial = await authorizer.RequireAsync(request, requirement, request.Bucket, cancellationToken)
+                ?? (bypass is null ? null : await authorizer.RequireAsync(request, bypass, request.Bucket, cancellationToken));
+            if (denial is not null)
             {
-                entry.Error = S3Errors.AccessDenied;
+                entry.Error = denial;
             }
             else if (entry.VersionId is { } versionId && !ObjectVersions.IsWellFormed(request.Bucket, versionId)
                 && await metadata.FindVersionAsync(request.Bucket.BucketId, entry.Key, versionId, cancellationToken) is null)

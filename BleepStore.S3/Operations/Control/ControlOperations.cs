@@ -27,11 +27,14 @@ internal static class ControlOperations
     public static void WriteError(S3XmlWriter writer, S3Error error, S3OperationDefinition? definition, string requestId)
     {
         // Terraform looks for AWS's wording, and then falls back to the S3 operation.
-        var isDenied = definition is not null && error.Message == S3Errors.AccessDenied.Message;
+        var isDenied = definition is not null && error.Code == S3Errors.AccessDenied.Code
+            && (error.Message == S3Errors.AccessDenied.Message || error.Message.Contains(" is not authorized ", StringComparison.Ordinal));
+        var wording = $"not authorized to perform: s3:{definition?.Name}";
+        var message = !isDenied || error.Message.Contains(wording, StringComparison.Ordinal) ? error.Message : $"The caller is {wording}";
         writer.Start("ErrorResponse");
         writer.Start("Error");
         writer.Element("Code", error.Code);
-        writer.Element("Message", isDenied ? $"The caller is not authorized to perform: s3:{definition?.Name}" : error.Message);
+        writer.Element("Message", message);
         writer.End();
         writer.Element("RequestId", requestId);
         writer.End();

@@ -87,9 +87,9 @@ internal sealed class CopyObject(
                 + "without changing the object's metadata, storage class, website redirect location or encryption attributes.");
         }
 
-        if (!replacesTags && !await tags.CanCopyAsync(request, cancellationToken))
+        if (!replacesTags && await tags.FindDenialAsync(request, cancellationToken) is { } denial)
         {
-            return S3Errors.AccessDenied;
+            return denial;
         }
 
         var decryption = await encryptions.ForSourceAsync(request, source, cancellationToken);

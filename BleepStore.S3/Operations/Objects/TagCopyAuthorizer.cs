@@ -1,5 +1,6 @@
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Operations.Objects;
 
@@ -9,16 +10,17 @@ namespace BleepStore.S3.Operations.Objects;
 /// </summary>
 internal sealed class TagCopyAuthorizer(Authorizer authorizer)
 {
-    /// <summary>Returns true if the caller can both read the source's tags and tag the destination, or if the source has no tags.</summary>
-    public ValueTask<bool> CanCopyAsync(S3Request request, CancellationToken cancellationToken)
-        => request.SourceObject is not { Tags.IsEmpty: false } ? ValueTask.FromResult(true) : CanReadAndSetAsync(request, cancellationToken);
+    /// <summary>Returns null if the caller can both read the source's tags and tag the destination, or if the source has no tags.</summary>
+    public ValueTask<S3Error?> FindDenialAsync(S3Request request, CancellationToken cancellationToken)
+        => request.SourceObject is not { Tags.IsEmpty: false } ? ValueTask.FromResult<S3Error?>(null) : RequireReadAndSetAsync(request, cancellationToken);
 
-    private async ValueTask<bool> CanReadAndSetAsync(S3Request request, CancellationToken cancellationToken)
+    private async ValueTask<S3Error?> RequireReadAndSetAsync(S3Request request, CancellationToken cancellationToken)
     {
         var source = CopySource.GetRequirement(request.Incoming);
         var read = source with { Action = source.VersionId is null ? "s3:GetObjectTagging" : "s3:GetObjectVersionTagging", Permission = null };
         var set = AccessRequirement.OnKey("s3:PutObjectTagging", permission: null, request.Incoming) with { AppliesToNewObject = true };
-        return await authorizer.IsAllowedOnSourceAsync(request, read, cancellationToken)
-            && await authorizer.IsAllowedAsync(request.Verified, request.Definition, set, request.Bucket, cancellationToken);
+        var denial = await authorizer.RequireOnSourceAsync(request, read, cancellationToken)
+            ?? await authorizer.RequireAsync(request, set, request.Bucket, cancellationToken);
+        return denial?.WithCause($"The copy includes the source's tags. {denial.Cause}");
     }
 }

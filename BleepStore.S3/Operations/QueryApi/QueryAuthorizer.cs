@@ -5,6 +5,7 @@ using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Identities.Oidc;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
+using BleepStore.S3.Authorization.Explanations;
 using BleepStore.S3.Rules.Policies;
 using BleepStore.S3.Wire.Protocol;
 
@@ -29,7 +30,7 @@ internal sealed class QueryAuthorizer(IMetadataStore metadata, IPrincipalPolicie
         {
             // Sessions from GetSessionToken and GetFederationToken cannot call IAM, because they could escalate their privileges by
             // creating a user.
-            return QueryErrors.InvalidClientTokenId;
+            return QueryErrors.InvalidClientTokenId.WithCause("Sessions from GetSessionToken and GetFederationToken cannot call IAM.");
         }
 
         var name = $"{action.Service.Name}:{action.Name}";
@@ -55,12 +56,27 @@ internal sealed class QueryAuthorizer(IMetadataStore metadata, IPrincipalPolicie
             : null;
     }
 
-    private async ValueTask<QueryError?> CheckPermissionAsync(QueryRequest request, string action, string resource, CancellationToken cancellationToken)
-        => await IsAllowedAsync(request, action, resource, cancellationToken)
-            ? null
-            : QueryErrors.AccessDenied.WithMessage(
-                $"User: {request.Caller.Arn} is not authorized to perform: {action} on resource: {resource} "
-                + $"because no identity-based policy allows the {action} action");
+    /// <summary>Returns an error if the caller's policies do not allow an action, and otherwise null.</summary>
+    public async ValueTask<QueryError?> CheckPermissionAsync(QueryRequest request, string action, string resource, CancellationToken cancellationToken)
+    {
+        if (await IsAllowedAsync(request, action, resource, cancellationToken))
+        {
+            return null;
+        }
+
+        var explanation = await ExplainDenialAsync(request, action, resource, cancellationToken);
+        var message = $"User: {request.Caller.Arn} is not authorized to perform: {action} on resource: {resource} {explanation.Context}";
+        return QueryErrors.AccessDenied.WithMessage(LogText.EscapeControls(message.TrimEnd())).WithCause(explanation.Cause);
+    }
+
+    /// <summary>Explains why the caller's own policies did not allow an action.</summary>
+    public async ValueTask<Explanation> ExplainDenialAsync(QueryRequest request, string action, string resource, CancellationToken cancellationToken)
+    {
+        var named = await policies.FindNamedAsync(request.Caller, cancellationToken);
+        var policyRequest = CreatePolicyRequest(request, action, resource);
+        return named.Decide(policyRequest) == PolicyDecision.Deny && policyRequest.Evaluation.Budget.IsExhausted ? Explanation.TooComplex
+            : PrincipalExplanations.FindRestriction(named, policyRequest) ?? PrincipalExplanations.NotGranted(named, policyRequest);
+    }
 
     // Returns the ARN that the user or group would have after the requested rename or path change. The caller needs permission for both the
     // old and the new ARN.

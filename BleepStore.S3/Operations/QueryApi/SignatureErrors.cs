@@ -5,7 +5,9 @@ namespace BleepStore.S3.Operations.QueryApi;
 /// <summary>Maps S3 authentication errors to IAM and STS errors, omitting S3's signature diagnostics.</summary>
 internal static class SignatureErrors
 {
-    public static QueryError ToQueryError(S3Error error) => error.Code switch
+    public static QueryError ToQueryError(S3Error error) => Map(error).WithCause(error.Cause);
+
+    private static QueryError Map(S3Error error) => error.Code switch
     {
         "InvalidAccessKeyId" or "InvalidToken" => QueryErrors.InvalidClientTokenId,
         "ExpiredToken" => QueryErrors.ExpiredToken,

@@ -11,6 +11,8 @@ namespace BleepStore.S3.Operations.Uploads;
 /// <summary>Resolves the uploadId and partNumber request parameters.</summary>
 internal static class PartParameters
 {
+    private const string OthersUpload = "Another account started the multipart upload.";
+
     /// <summary>Reads the partNumber parameter of an UploadPart or UploadPartCopy request.</summary>
     /// <exception cref="S3Exception">InvalidArgument: the value is not an integer from 1 to 10,000.</exception>
     public static int ReadNumber(S3Request request)
@@ -31,7 +33,7 @@ internal static class PartParameters
         var upload = await metadata.FindUploadAsync(request.Bucket.BucketId, request.Key, request.Query["uploadId"] ?? "", cancellationToken);
         return upload is null || request.CallerId == upload.InitiatorId || request.CallerId == request.Bucket.OwnerId
             ? upload
-            : throw new S3Exception(S3Errors.AccessDenied);
+            : throw new S3Exception(S3Errors.AccessDenied.WithCause(OthersUpload));
     }
 
     /// <summary>
@@ -49,9 +51,9 @@ internal static class PartParameters
         }
 
         var requirement = request.Definition.Requirements(request.Incoming)[0] with { Permission = null };
-        return await authorizer.IsAllowedAsync(request.Verified, request.Definition, requirement, request.Bucket, cancellationToken)
-            ? upload
-            : throw new S3Exception(S3Errors.AccessDenied);
+        return await authorizer.RequireAsync(request, requirement, request.Bucket, cancellationToken) is { } denial
+            ? throw new S3Exception(denial.WithCause($"{OthersUpload} {denial.Cause}"))
+            : upload;
     }
 
     /// <summary>Builds the metadata command that adds a part to the upload.</summary>

@@ -138,7 +138,7 @@ internal sealed class WebsiteHandler(IMetadataStore metadata, VerifiedRequest.Ve
         }
 
         _ = RequesterPays.Charges(verified, authorization, out var isUnpaid);
-        return isUnpaid ? S3Errors.AccessDenied
+        return isUnpaid ? RequesterPays.Unpaid
             : denial is not null ? S3Errors.NoSuchKey.With("Key", key)
             : await read.HandleAsync(new S3Request(verified, definition, authorization), withContent: !HttpMethods.IsHead(method), cancellationToken);
     }

@@ -47,7 +47,8 @@ internal sealed partial class AuditLog : IDisposable
             record.Outcome,
             record.Status?.ToString(CultureInfo.InvariantCulture) ?? "-",
             record.Error ?? "-",
-            LogText.Escape(record.UserAgent, MaxValueLength));
+            LogText.Escape(record.UserAgent, MaxValueLength),
+            LogText.Escape(record.Cause));
     }
 
     public void Dispose() => _limiter.Dispose();
@@ -75,7 +76,7 @@ internal sealed partial class AuditLog : IDisposable
             4600,
             LogLevel.Information,
             "request_id={RequestId} remote={Remote} principal=\"{Principal}\" access_key=\"{AccessKey}\" api={Api} action=\"{Action}\" resource=\"{Resource}\" "
-            + "details=\"{Details}\" outcome={Outcome} status={Status} error={Error} user_agent=\"{UserAgent}\"",
+            + "details=\"{Details}\" outcome={Outcome} status={Status} error={Error} user_agent=\"{UserAgent}\" cause=\"{Cause}\"",
             SkipEnabledCheck = true)]
         public static partial void Record(
             ILogger logger,
@@ -90,7 +91,8 @@ internal sealed partial class AuditLog : IDisposable
             string outcome,
             string status,
             string error,
-            string userAgent);
+            string userAgent,
+            string cause);
 
         [LoggerMessage(4601, LogLevel.Warning, "Suppressed {Count} audit records of failed sign-ins; {SourceCount} of them came from {Source}")]
         public static partial void Suppressed(ILogger logger, long count, string source, long sourceCount);

@@ -1,4 +1,5 @@
 using System.Net;
+using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Protocol;
 
@@ -12,9 +13,6 @@ namespace BleepStore.S3.Pipeline.Audit;
 /// <param name="api">The API that received the request, such as <c>iam</c>.</param>
 internal sealed class AuditRecord(HttpContext context, string requestId, string api)
 {
-    private const int GeneratedKeyLength = 20;
-    private const int MaxShownCharacters = 4;
-
     public string RequestId { get; } = requestId;
 
     public string Api { get; } = api;
@@ -40,6 +38,9 @@ internal sealed class AuditRecord(HttpContext context, string requestId, string 
 
     /// <summary>The error code, or null on success.</summary>
     public string? Error { get; set; }
+
+    /// <inheritdoc cref="S3Error.Cause"/>
+    public string? Cause { get; set; }
 
     /// <summary>True if the request's credentials were rejected.</summary>
     public bool IsFailedSignIn { get; set; }
@@ -70,11 +71,12 @@ internal sealed class AuditRecord(HttpContext context, string requestId, string 
     }
 
     /// <summary>
-    /// Marks the record as a failed sign-in if the error means that the credentials were rejected. Does nothing for other errors, such as a
-    /// malformed request.
+    /// Marks the record as a failed sign-in if the error means that the credentials were rejected. Records only the cause of other errors,
+    /// such as a malformed request.
     /// </summary>
     public void SetRejection(S3Error error)
     {
+        Cause = error.Cause;
         if (error.Status != StatusCodes.Status403Forbidden && error.Code != S3Errors.ExpiredToken.Code && error.Code != S3Errors.InvalidToken.Code)
         {
             return;
@@ -88,14 +90,6 @@ internal sealed class AuditRecord(HttpContext context, string requestId, string 
     public static string? FindClaimedKey(S3Error error)
     {
         var claimed = error.Details.FirstOrDefault(detail => detail.Key == "AWSAccessKeyId").Value;
-        return claimed is not null && error.Code == S3Errors.InvalidAccessKeyId.Code ? Mask(claimed) : claimed;
+        return claimed is not null && error.Code == S3Errors.InvalidAccessKeyId.Code ? AccessKeys.Mask(claimed) : claimed;
     }
-
-    // Masks an unknown access key ID, because the user may have entered a secret key in its place. A value that looks like a generated
-    // access key ID (20 characters, starting with AKIA or ASIA) is left unmasked.
-    private static string Mask(string accessKey)
-        => accessKey.Length == GeneratedKeyLength
-            && (accessKey.StartsWith("AKIA", StringComparison.Ordinal) || accessKey.StartsWith("ASIA", StringComparison.Ordinal))
-            ? accessKey
-            : accessKey[..Math.Min(MaxShownCharacters, accessKey.Length / 4)] + "***";
 }

@@ -23,6 +23,7 @@ internal static class S3Audit
             Resource = exchange.Incoming?.Bucket,
             Status = response?.Status,
             Error = response?.Error?.Code,
+            Cause = response?.Cause,
         };
         record.SetCaller(exchange.Caller);
         if (exchange.IsAuthenticating && response?.Error is { } error)

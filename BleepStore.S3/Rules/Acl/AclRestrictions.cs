@@ -31,7 +31,8 @@ internal static class AclRestrictions
 
         if (access.Block.BlockPublicAcls && AclRules.IsPublic(acl))
         {
-            throw new S3Exception(S3Errors.AccessDenied);
+            var action = request.Incoming.Key is null ? "s3:PutBucketAcl" : request.Definition.Name == "PutObjectAcl" ? "s3:PutObjectAcl" : "s3:PutObject";
+            throw new S3Exception(DenialMessage.ForPublicAccessBlock(request, bucket, action, "ACLs", "BlockPublicAcls"));
         }
     }
 

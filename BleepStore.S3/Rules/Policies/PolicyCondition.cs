@@ -8,6 +8,9 @@ namespace BleepStore.S3.Rules.Policies;
 /// <param name="Values">The policy values. At least one must match the request. If the operator is negated, none may match.</param>
 internal sealed record PolicyCondition(ConditionOperator Operator, string Key, ImmutableArray<ConditionValue> Values)
 {
+    /// <summary>The operator and the key as the policy spells them.</summary>
+    public (string Operator, string Key) Spelling { get; init; }
+
     /// <summary>Checks whether the request satisfies the condition.</summary>
     public bool IsSatisfied(PolicyEvaluation evaluation)
     {

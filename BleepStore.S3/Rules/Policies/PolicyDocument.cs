@@ -42,6 +42,9 @@ internal sealed record PolicyDocument(string? Id, ImmutableArray<PolicyStatement
     /// <summary>Whether Version is 2012-10-17. A missing Version defaults to 2008-10-17.</summary>
     public bool IsCurrentVersion { get; init; }
 
+    /// <summary>How an explanation refers to the policy, such as <c>the bucket policy</c>. Null in a policy that was loaded for a decision.</summary>
+    public string? Name { get; init; }
+
     /// <summary>An estimate of the memory that the compiled policy takes.</summary>
     public long SizeBytes { get; } = (2L * (Id?.Length ?? 0)) + Statements.Sum(statement => statement.SizeBytes);
 

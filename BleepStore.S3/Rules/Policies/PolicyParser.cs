@@ -135,16 +135,15 @@ internal static class PolicyParser
         var conditions = ImmutableArray.CreateBuilder<PolicyCondition>();
         foreach (var named in Properties(condition, validator))
         {
-            var op = ConditionOperator.Find(named.Name) ?? throw validator.InvalidOperator(named.Name);
+            var name = named.Name;
+            var op = ConditionOperator.Find(name) ?? throw validator.InvalidOperator(name);
             foreach (var key in Properties(named.Value, validator))
             {
                 var normalized = ConditionKey.Normalize(key.Name);
                 validator.CheckConditionKey(normalized);
-                conditions.Add(new PolicyCondition(
-                    op,
-                    normalized,
-                    [.. ReadValues(key.Value, validator)
-                        .Select(value => ConditionValue.Compile(op, value, withVariables) ?? throw validator.InvalidValue(value))]));
+                var values = ReadValues(key.Value, validator)
+                    .Select(value => ConditionValue.Compile(op, value, withVariables) ?? throw validator.InvalidValue(value));
+                conditions.Add(new PolicyCondition(op, normalized, [.. values]) { Spelling = (name, key.Name) });
             }
         }
 

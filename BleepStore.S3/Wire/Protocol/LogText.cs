@@ -7,6 +7,8 @@ namespace BleepStore.S3.Wire.Protocol;
 /// <summary>Escapes untrusted text so that it cannot forge log entries or send control sequences to a terminal.</summary>
 internal static class LogText
 {
+    private const int MaxQuotedLength = 160;
+
     // Control characters, line separators, and bidirectional or zero-width marks.
     private static readonly char[] Controls =
     [
@@ -35,6 +37,9 @@ internal static class LogText
 
         return text.Length <= maxLength && !text.AsSpan().ContainsAny(UnsafeCharacters) ? text : EscapeSlowly(text, maxLength, UnsafeCharacters);
     }
+
+    /// <summary>Puts a short piece of untrusted text in single quotes, for use in a sentence.</summary>
+    public static string Quote(string text) => $"'{EscapeSlowly(text, MaxQuotedLength, ControlCharacters)}'";
 
     private static string EscapeSlowly(string text, int maxLength, SearchValues<char> escaped)
     {

@@ -4,6 +4,12 @@ namespace BleepStore.S3.Wire.Protocol;
 /// <param name="Code">The error code that clients branch on.</param>
 internal sealed record QueryError(int Status, string Code, string Message)
 {
+    /// <inheritdoc cref="S3Error.Cause"/>
+    public string? Cause { get => field ?? (Status == StatusCodes.Status403Forbidden ? Message : null); init; }
+
+    /// <summary>Returns a copy with a cause for operators.</summary>
+    public QueryError WithCause(string? cause) => this with { Cause = cause };
+
     /// <summary>Returns a copy with a more specific message.</summary>
     public QueryError WithMessage(string message) => this with { Message = message };
 }

@@ -12,6 +12,15 @@ internal sealed record S3Error(int Status, string Code, string Message)
     /// <summary>Additional XML elements in output order, such as <c>BucketName</c> and <c>Key</c>.</summary>
     public ImmutableArray<KeyValuePair<string, string>> Details { get; init; } = [];
 
+    /// <summary>
+    /// Why the request was rejected. Only operators see it, so it may name policies and objects, but never a secret. For a 403, it defaults to
+    /// the message.
+    /// </summary>
+    public string? Cause { get => field ?? (Status == StatusCodes.Status403Forbidden ? Message : null); init; }
+
+    /// <summary>Returns a copy with a cause for operators.</summary>
+    public S3Error WithCause(string cause) => this with { Cause = cause };
+
     /// <summary>Returns a copy with an additional XML element.</summary>
     public S3Error With(string element, string value) => this with { Details = Details.Add(new(element, value)) };
 

@@ -12,6 +12,7 @@ internal sealed class S3Response
     private const int InitialHeaderCapacity = 8;
 
     private List<KeyValuePair<string, string>>? _headers;
+    private BatchOutcome? _batch;
 
     private S3Response(int status) => Status = status;
 
@@ -49,7 +50,10 @@ internal sealed class S3Response
     public Func<PipeWriter, CancellationToken, Task>? WriteBody { get; private init; }
 
     /// <summary>The keys that a batch delete removed. Each gets its own line in the bucket's access log.</summary>
-    public IReadOnlyList<(string Key, string? VersionId)> DeletedKeys { get; private set; } = [];
+    public IReadOnlyList<(string Key, string? VersionId)> DeletedKeys => _batch?.DeletedKeys ?? [];
+
+    /// <summary>Why the request, or a part of a batch delete, was rejected. See <see cref="S3Error.Cause"/>.</summary>
+    public string? Cause => Error?.Cause ?? _batch?.Cause;
 
     public static S3Response Ok() => new(200);
 
@@ -110,9 +114,11 @@ internal sealed class S3Response
         return null;
     }
 
-    public S3Response WithDeletedKeys(IReadOnlyList<(string Key, string? VersionId)> keys)
+    /// <summary>Records the outcome of a batch delete.</summary>
+    /// <param name="cause">Why keys were denied, or null if none was.</param>
+    public S3Response WithDeletedKeys(IReadOnlyList<(string Key, string? VersionId)> keys, string? cause)
     {
-        DeletedKeys = keys;
+        _batch = new BatchOutcome(keys, cause);
         return this;
     }
 
@@ -135,4 +141,6 @@ internal sealed class S3Response
         write(document);
         return document;
     }
+
+    private sealed record BatchOutcome(IReadOnlyList<(string Key, string? VersionId)> DeletedKeys, string? Cause);
 }

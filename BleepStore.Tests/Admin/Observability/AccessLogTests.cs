@@ -16,7 +16,7 @@ public sealed class AccessLogTests : IDisposable
         Log().Completed(Summaries.Of(status: 404, error: "NoSuchKey", received: 12, sent: 345, milliseconds: 6.789));
         _lines.Lines.ShouldHaveSingleItem().ShouldBe(
             """
-            request_id=00000000000000AB trace_id=- remote=127.0.0.1 access_key="alice-key" method=PUT operation=PutObject bucket="bucket" key="key" status=404 error=NoSuchKey bytes_in=12 bytes_out=345 duration_ms=6.789 user_agent="test/1.0"
+            request_id=00000000000000AB trace_id=- remote=127.0.0.1 access_key="alice-key" method=PUT operation=PutObject bucket="bucket" key="key" status=404 error=NoSuchKey bytes_in=12 bytes_out=345 duration_ms=6.789 user_agent="test/1.0" cause="-"
             """);
         _lines.Categories.ShouldBe(["BleepStore.Access"]);
     }
@@ -33,7 +33,7 @@ public sealed class AccessLogTests : IDisposable
         Log().Completed(Summaries.Of(key: key, userAgent: key));
         var line = _lines.Lines.ShouldHaveSingleItem();
         line.ShouldNotContain(character => char.IsControl(character) || character == '\u2028' || character == '\u202E');
-        line.Count(character => character == '"').ShouldBe(8);
+        line.Count(character => character == '"').ShouldBe(10);
     }
 
     [Fact]

@@ -70,8 +70,8 @@ public sealed class HelmChartTests(KubernetesApi api) : IClassFixture<Kubernetes
         (await writer.PutObjectAsync(new() { BucketName = "photos", Key = "key", ContentBody = Content }, Token)).VersionId.ShouldNotBeNull();
         (await reader.GetObjectMetadataAsync("photos", "key", Token)).ContentLength.ShouldBe(Content.Length);
         (await writer.ListObjectsV2Async(new() { BucketName = "shared" }, Token)).KeyCount.ShouldBe(0);
-        await ShouldFailAsync(reader.DeleteObjectAsync("photos", "key", Token), "Access Denied");
-        await ShouldFailAsync(writer.ListObjectsV2Async(new() { BucketName = "private" }, Token), "Access Denied");
+        await ShouldFailAsync(reader.DeleteObjectAsync("photos", "key", Token), "not authorized to perform: s3:DeleteObject");
+        await ShouldFailAsync(writer.ListObjectsV2Async(new() { BucketName = "private" }, Token), "not authorized to perform: s3:ListBucket");
         await TestTimeout.UntilAsync(async () => (await target.Client.ListObjectsV2Async(new() { BucketName = "backups" }, Token)).S3Objects?
             .Exists(item => IsSnapshot(item.Key)) == true);
 

@@ -46,9 +46,12 @@ internal sealed class RoleSessionActions(IMetadataStore metadata, AccountDirecto
         var needed = new[] { AssumeRole, tags.IsEmpty ? null : TagSession, request.Find("SourceIdentity") is null ? null : SetSourceIdentity };
         foreach (var action in needed.OfType<string>())
         {
-            if (role is null || role.Path != parsed.Path || !await IsAllowedAsync(request, role, action, cancellationToken))
+            var cause = role is null || role.Path != parsed.Path ? RoleSessions.DescribeMissing(arn)
+                : await FindDenialAsync(request, role, action, cancellationToken);
+            if (cause is not null)
             {
-                return QueryErrors.AccessDenied.WithMessage($"User: {request.Caller.Arn} is not authorized to perform: {action} on resource: {arn}");
+                var message = $"User: {request.Caller.Arn} is not authorized to perform: {action} on resource: {arn}";
+                return QueryErrors.AccessDenied.WithMessage(message).WithCause(cause);
             }
         }
 
@@ -59,23 +62,26 @@ internal sealed class RoleSessionActions(IMetadataStore metadata, AccountDirecto
 
     // Normally, both the role's trust policy and the caller's policies must allow the action. The trust policy alone is sufficient if it
     // names the caller directly, the caller is in the role's account, and the caller has no session policies. An explicit deny always wins.
-    private async ValueTask<bool> IsAllowedAsync(QueryRequest request, IdentityRecord role, string action, CancellationToken cancellationToken)
+    private async ValueTask<string?> FindDenialAsync(QueryRequest request, IdentityRecord role, string action, CancellationToken cancellationToken)
     {
         var resource = IdentityArn.Of(role);
-        var trust = RoleSessions.FindTrustPolicy(role)?.Evaluate(authorizer.CreatePolicyRequest(request, action, resource)) ?? PolicyDecision.Deny;
+        var policyRequest = authorizer.CreatePolicyRequest(request, action, resource);
+        var trust = RoleSessions.FindTrustPolicy(role)?.Evaluate(policyRequest) ?? PolicyDecision.Deny;
         if (trust is PolicyDecision.Deny or PolicyDecision.None)
         {
-            return false;
+            return RoleSessions.DescribeDistrust(role, policyRequest);
         }
 
         if (request.Caller.Session is { Kind: SessionKind.Federated })
         {
-            return false;
+            return "A session from GetFederationToken cannot assume a role.";
         }
 
         var identityDecision = await authorizer.EvaluateAsync(request, action, resource, cancellationToken);
         var isTrustSufficient = trust == PolicyDecision.Allow && role.AccountId == request.AccountId && request.Caller.Session?.Policies is null;
-        return identityDecision == PolicyDecision.Allow || (identityDecision != PolicyDecision.Deny && isTrustSufficient);
+        return identityDecision == PolicyDecision.Allow || (identityDecision != PolicyDecision.Deny && isTrustSufficient)
+            ? null
+            : (await authorizer.ExplainDenialAsync(request, action, resource, cancellationToken)).Cause;
     }
 }
 

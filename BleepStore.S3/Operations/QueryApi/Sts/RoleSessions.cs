@@ -79,6 +79,23 @@ internal sealed class RoleSessions(IMetadataStore metadata, SessionIssuer issuer
         });
     }
 
+    /// <summary>The operator's cause for a role ARN that names no role.</summary>
+    public static string DescribeMissing(string arn) => $"The role {LogText.Quote(arn)} does not exist.";
+
+    /// <summary>The operator's cause for a request that the role's trust policy did not allow.</summary>
+    public static string DescribeDistrust(IdentityRecord role, PolicyRequest request)
+    {
+        if (FindTrustPolicy(role) is not { } trust)
+        {
+            return $"The trust policy of role {role.Name} is invalid.";
+        }
+
+        PolicyDocument[] named = [trust with { Name = $"the trust policy of role {role.Name}" }];
+        var finder = new StatementFinder(request);
+        return finder.FindMatch(named, PolicyEffect.Deny)
+            ?? $"The trust policy of role {role.Name} does not allow {request.Action}.{finder.DescribeNearMisses(named)}";
+    }
+
     /// <summary>Parses a role's trust policy. Returns null if the policy is invalid, in which case the role cannot be assumed.</summary>
     public static PolicyDocument? FindTrustPolicy(IdentityRecord role)
     {

@@ -56,9 +56,9 @@ internal sealed class SessionActions(IMetadataStore metadata, QueryAuthorizer au
 
         // Require sts:TagSession. Policies can grant access based on session tags, so a caller who could set any tag could gain extra
         // permissions.
-        if (!tags.IsEmpty && !await authorizer.IsAllowedAsync(request, "sts:TagSession", arn, cancellationToken))
+        if (!tags.IsEmpty && await authorizer.CheckPermissionAsync(request, "sts:TagSession", arn, cancellationToken) is { } denial)
         {
-            return QueryErrors.AccessDenied.WithMessage($"User: {request.Caller.Arn} is not authorized to perform: sts:TagSession on resource: {arn}");
+            return denial;
         }
 
         var size = SessionRequest.PackedSize(policies, tags);

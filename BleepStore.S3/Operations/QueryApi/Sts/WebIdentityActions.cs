@@ -21,6 +21,8 @@ internal sealed partial class WebIdentityActions(
 {
     private const string Assume = "sts:AssumeRoleWithWebIdentity";
 
+    private static readonly QueryError NotAuthorized = QueryErrors.AccessDenied.WithMessage($"Not authorized to perform {Assume}");
+
     public IEnumerable<QueryAction> Actions => [new(QueryService.Sts, "AssumeRoleWithWebIdentity", AssumeAsync) { NeedsPermission = false, IsSigned = false }];
 
     private async ValueTask<QueryResponse> AssumeAsync(QueryRequest request, CancellationToken cancellationToken)
@@ -51,14 +53,23 @@ internal sealed partial class WebIdentityActions(
             var identity = await VerifyAsync(token, accountId, cancellationToken);
             request.AuditDetails.AddRange([("Provider", identity.ProviderName), ("Subject", identity.Subject)]);
             var options = WebIdentityClaims.ReadSessionOptions(token, name) with { Identity = identity };
-            return await FindRoleAsync(request, accountId!, parsed, options, cancellationToken) is { } role
-                ? await sessions.CreateAsync(request, role, options, cancellationToken, xml =>
-                {
-                    xml.Element("SubjectFromWebIdentityToken", identity.Subject);
-                    xml.Element("Audience", identity.Claims["aud"][0]);
-                    xml.Element("Provider", identity.Provider);
-                })
-                : QueryErrors.AccessDenied.WithMessage($"Not authorized to perform {Assume}");
+            var role = await metadata.FindIdentityAsync(accountId!, IdentityKind.Role, parsed.Name, cancellationToken);
+            if (role is null || role.Path != parsed.Path)
+            {
+                return NotAuthorized.WithCause(RoleSessions.DescribeMissing(arn));
+            }
+
+            if (FindUntrusted(request, role, options) is { } untrusted)
+            {
+                return NotAuthorized.WithCause(RoleSessions.DescribeDistrust(role, untrusted));
+            }
+
+            return await sessions.CreateAsync(request, role, options, cancellationToken, xml =>
+            {
+                xml.Element("SubjectFromWebIdentityToken", identity.Subject);
+                xml.Element("Audience", identity.Claims["aud"][0]);
+                xml.Element("Provider", identity.Provider);
+            });
         }
         catch (WebIdentityException e)
         {
@@ -82,29 +93,21 @@ internal sealed partial class WebIdentityActions(
             : throw new WebIdentityException(WebIdentityError.Invalid, $"No OpenIDConnect provider found in your account for {token.Issuer}");
     }
 
-    private async ValueTask<IdentityRecord?> FindRoleAsync(
-        QueryRequest request, string accountId, IdentityArn arn, RoleSessionOptions options, CancellationToken cancellationToken)
-        => await metadata.FindIdentityAsync(accountId, IdentityKind.Role, arn.Name, cancellationToken) is { } role
-            && role.Path == arn.Path
-            && IsTrusted(request, role, options)
-            ? role
-            : null;
-
     /// <summary>
     /// Returns true if the role's trust policy allows the web identity to assume the role. If the token has session tags or a source
     /// identity, the policy must also allow <c>sts:TagSession</c> or <c>sts:SetSourceIdentity</c>, respectively.
     /// </summary>
-    public bool IsTrusted(QueryRequest request, IdentityRecord role, RoleSessionOptions options)
-    {
-        if (RoleSessions.FindTrustPolicy(role) is not { } trust)
-        {
-            return false;
-        }
+    public bool IsTrusted(QueryRequest request, IdentityRecord role, RoleSessionOptions options) => FindUntrusted(request, role, options) is null;
 
+    private PolicyRequest? FindUntrusted(QueryRequest request, IdentityRecord role, RoleSessionOptions options)
+    {
+        var trust = RoleSessions.FindTrustPolicy(role);
         var caller = new PolicyCaller { FederatedProvider = options.Identity!.Provider };
         var keys = new WebIdentityConditionKeys(options, new QueryConditionKeys(request, time));
         var needed = new[] { Assume, options.Tags.IsEmpty ? null : "sts:TagSession", options.SourceIdentity is null ? null : "sts:SetSourceIdentity" };
-        return needed.OfType<string>().All(action => trust.Evaluate(new PolicyRequest(action, IdentityArn.Of(role), caller, keys)) == PolicyDecision.Allow);
+        return needed.OfType<string>()
+            .Select(action => new PolicyRequest(action, IdentityArn.Of(role), caller, keys))
+            .FirstOrDefault(policyRequest => trust?.Evaluate(policyRequest) != PolicyDecision.Allow);
     }
 
     private static QueryError ErrorOf(WebIdentityError error) => error switch

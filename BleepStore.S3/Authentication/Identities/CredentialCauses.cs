@@ -1,0 +1,67 @@
+using BleepStore.Metadata;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Ldap;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Protocol;
+
+namespace BleepStore.S3.Authentication.Identities;
+
+/// <summary>Explains to operators why a credential was rejected. The client gets the same error in each case.</summary>
+internal sealed class CredentialCauses(IMetadataStore metadata, ExternalUserSettings external, TimeProvider time)
+{
+    /// <summary>Returns why an access key does not work, or null if nothing is wrong with it.</summary>
+    public async ValueTask<string?> FindForKeyAsync(string accessKey, CancellationToken cancellationToken)
+    {
+        if (await metadata.FindCredentialAsync(accessKey, cancellationToken) is not { } key)
+        {
+            var hint = accessKey.StartsWith("ASIA", StringComparison.Ordinal) ? " A temporary key needs its session token." : "";
+            return $"The access key {LogText.Quote(AccessKeys.Mask(accessKey))} does not exist.{hint}";
+        }
+
+        var name = $"The access key {LogText.Quote(accessKey)}";
+        if (key.ExpiresAt is { } expiry && expiry <= time.GetUtcNow())
+        {
+            return $"{name} expired at {RequestTime.ToExtended(expiry)}.";
+        }
+
+        var user = key.IsAccountRoot ? null : await metadata.FindIdentityAsync(key.AccountId, IdentityKind.User, key.PrincipalId, cancellationToken);
+        return user is not null && FindForUser(user) is { } cause ? cause
+            : !key.Active ? $"{name} is disabled."
+            : key.RoleSession is not null ? $"{name} belongs to an OpenID Connect sign-in that has ended, or whose role or provider was deleted."
+            : null;
+    }
+
+    /// <summary>Returns why a session that has not expired was rejected.</summary>
+    public async ValueTask<string?> FindForSessionAsync(SessionGrant grant, CancellationToken cancellationToken)
+    {
+        if (grant.ParentAccessKey is { } parent && await FindForKeyAsync(parent, cancellationToken) is { } keyCause)
+        {
+            return $"The session ended with the access key that created it. {keyCause}";
+        }
+
+        if (grant.Session.DirectoryUser is { } origin)
+        {
+            var person = await metadata.FindIdentityAsync(origin.AccountId, IdentityKind.User, origin.Name, cancellationToken);
+            if ((person?.Id == origin.Id ? FindForUser(person) : $"The user {LogText.Quote(origin.Name)} was deleted.") is { } userCause)
+            {
+                return $"The session ended with its directory user. {userCause}";
+            }
+        }
+
+        var isReplaced = grant.PrincipalKind != IdentityKind.AccountRoot
+            && (await metadata.FindIdentityAsync(grant.AccountId, grant.PrincipalKind, grant.Principal, cancellationToken))?.Id != grant.PrincipalId;
+        return isReplaced
+            ? $"The session's user or role {LogText.Quote(grant.Principal)} was deleted or renamed."
+            : "The access key that created the session has been replaced.";
+    }
+
+    /// <summary>Returns why none of a user's credentials work, or null if the user is active.</summary>
+    public string? FindForUser(IdentityRecord user)
+    {
+        var name = LogText.Quote(user.Name);
+        return external.Admits(user, time) ? null
+            : user.IsDisabled ? $"The user {name} is disabled."
+            : user.Directory?.Suspension is { } suspension ? $"The directory user {name} is suspended: {LogText.Quote(suspension)}."
+            : $"The directory has not confirmed the user {name} recently. Run 'bleepstore ldap status'.";
+    }
+}
