@@ -57,6 +57,8 @@ namespace BleepStore.Admin.Routes;
 [JsonSerializable(typeof(JobRoutes.JobsView))]
 [JsonSerializable(typeof(OverviewView))]
 [JsonSerializable(typeof(OwnershipView))]
+[JsonSerializable(typeof(PolicyCheckView))]
+[JsonSerializable(typeof(ManagedPolicyRoutes.PolicyPage))]
 [JsonSerializable(typeof(PolicyRoutes.PoliciesView))]
 [JsonSerializable(typeof(QuotaRoutes.QuotaLimits))]
 [JsonSerializable(typeof(QuotaRoutes.QuotaPage))]

@@ -37,6 +37,10 @@ internal static class AdminRegistration
         services.AddSingleton<MinioKeys>();
         services.AddSingleton<IAdminRoutes, IamImportRoutes>();
         services.AddSingleton<IAdminRoutes, PolicyRoutes>();
+        services.AddSingleton<IAdminRoutes, ManagedPolicyRoutes>();
+        services.AddSingleton<CheckedCallers>();
+        services.AddSingleton<PolicyChecker>();
+        services.AddSingleton<IAdminRoutes, PolicyCheckRoutes>();
         services.AddSingleton<IAdminRoutes, RootKeyRoutes>();
         services.AddSingleton<IAdminRoutes, KeyServiceRoutes>();
         services.AddSingleton<BucketReassignment>();

@@ -28,6 +28,10 @@ internal sealed class AdminRequest(IncomingRequest incoming, PayloadMode payload
     /// <summary>A query parameter, null when absent.</summary>
     public string? Query(string name) => incoming.Query[name];
 
+    /// <summary>All values of a query parameter that can be repeated.</summary>
+    public IEnumerable<string> QueryValues(string name)
+        => incoming.Query.Parameters.Where(parameter => parameter.Name == name).Select(parameter => parameter.Value);
+
     /// <summary>Returns the value of a Boolean query parameter, which is false if the parameter is absent.</summary>
     public bool Flag(string name) => Query(name) switch
     {

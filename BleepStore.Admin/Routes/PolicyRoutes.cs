@@ -64,10 +64,16 @@ internal sealed class PolicyRoutes(IMetadataStore metadata, AdminAccounts accoun
     private async ValueTask<string> ResolveArnAsync(AdminRequest request, CancellationToken cancellationToken)
         => await ResolveArnAsync(metadata, await accounts.GetIdAsync(request, cancellationToken), request, cancellationToken);
 
-    /// <summary>Reads the <c>arn</c> parameter, which may be a name. The account's own policy takes precedence over a built-in one of that name.</summary>
-    public static async ValueTask<string> ResolveArnAsync(IMetadataStore metadata, string account, AdminRequest request, CancellationToken cancellationToken)
+    /// <summary>Reads the <c>arn</c> parameter, which may be a name.</summary>
+    public static ValueTask<string> ResolveArnAsync(IMetadataStore metadata, string account, AdminRequest request, CancellationToken cancellationToken)
     {
         var name = request.Query("arn") ?? throw new AdminException(AdminResponse.BadRequest("arn must be the name or ARN of a managed policy."));
+        return ResolveArnAsync(metadata, account, name, cancellationToken);
+    }
+
+    /// <summary>Resolves a policy's name or ARN. The account's own policy takes precedence over a built-in one of that name.</summary>
+    public static async ValueTask<string> ResolveArnAsync(IMetadataStore metadata, string account, string name, CancellationToken cancellationToken)
+    {
         if (name.StartsWith("arn:", StringComparison.Ordinal))
         {
             return name;

@@ -83,6 +83,7 @@ internal static class CommandLineApp
             CreateCheck("fsck", "Check metadata and object data for consistency.", checks.FsckOptions, checks.ReadFsck),
             CreateCheck("scrub", "Read and verify all object data.", checks.ScrubCommandOptions, checks.ReadScrub),
             .. new AdminCommands(cli).All,
+            new PolicyCommands(cli).Create(),
             new LdapCommands(cli).Create(),
             new ClusterCommands(cli).Create(),
             new DiskCommands(cli).Create(),

@@ -1,0 +1,71 @@
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Operations;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Wire.Protocol;
+
+namespace BleepStore.Admin.Routes;
+
+/// <summary>Turns the action and resource of a policy check into the request and the permission that an S3 operation would have.</summary>
+internal sealed record CheckedPermission(IncomingRequest Request, AccessRequirement Requirement)
+{
+    private const string ArnPrefix = "arn:aws:s3:::";
+    private const string ListBuckets = "s3:ListAllMyBuckets";
+
+    /// <summary>Reads the arguments of a policy check.</summary>
+    /// <param name="resource">An ARN, <c>BUCKET</c> or <c>BUCKET/KEY</c>.</param>
+    /// <param name="versionId">The version to check, or null for the current one.</param>
+    /// <exception cref="AdminException">The action is unknown, or does not apply to the resource.</exception>
+    public static CheckedPermission Parse(string action, string resource, string? versionId, S3Dialect dialect, bool isTls)
+    {
+        var name = S3Actions.All.Keys.FirstOrDefault(known => known.Equals(action, StringComparison.OrdinalIgnoreCase)
+            || known.AsSpan("s3:".Length).Equals(action, StringComparison.OrdinalIgnoreCase))
+            ?? throw Invalid($"{LogText.Quote(action)} is not an S3 action. Pass one action, such as s3:GetObject or s3:ListBucket.");
+        var (bucket, key) = name == ListBuckets ? (null, null) : Split(name, resource);
+        var request = new IncomingRequest
+        {
+            Method = HttpMethods.Get,
+            RawPath = "/",
+            Query = S3Query.Empty,
+            Headers = new HeaderDictionary { ["Authorization"] = SignatureV4.Algorithm },
+            Host = "",
+            IsTls = isTls,
+            Bucket = bucket,
+            Key = key,
+            Dialect = dialect,
+            RequestId = "",
+            Body = Stream.Null,
+            ContentLength = 0,
+        };
+        return new CheckedPermission(request, FindRequirement(name, request) with { VersionId = versionId });
+    }
+
+    private static (string? Bucket, string? Key) Split(string action, string resource)
+    {
+        var path = resource.StartsWith(ArnPrefix, StringComparison.Ordinal) ? resource[ArnPrefix.Length..]
+            : resource.StartsWith("s3://", StringComparison.Ordinal) ? resource["s3://".Length..]
+            : resource;
+        var parts = path.Split('/', 2);
+        var key = parts is [_, { Length: > 0 } rest] ? rest : null;
+        return (S3Actions.All[action], key) switch
+        {
+            (ActionTarget.None, _) => throw Invalid($"No operation of this server requires {action}."),
+            (ActionTarget.Object, null) => throw Invalid($"{action} applies to an object. Pass BUCKET/KEY as the resource."),
+            (ActionTarget.Bucket, not null) => throw Invalid($"{action} applies to a bucket. Pass only its name, and any prefix as the context key s3:prefix."),
+            _ => (parts[0], key),
+        };
+    }
+
+    // The operations' definitions say whose ACL counts for an action, and which grant. Some actions apply only to a request for a version.
+    private static AccessRequirement FindRequirement(string action, IncomingRequest request)
+    {
+        var forVersion = request with { Query = S3Query.Parse("versionId=null") };
+        return S3Operations.All.Select(route => route.Definition)
+            .Where(definition => definition.Header is null && (definition.Resource == S3Resource.Object) == (request.Key is not null))
+            .SelectMany(definition => definition.Requirements(request).Concat(definition.Requirements(forVersion)))
+            .FirstOrDefault(requirement => requirement.Action == action && !requirement.IsImplied)
+            ?? AccessRequirement.OnKey(action, permission: null, request);
+    }
+
+    private static AdminException Invalid(string message) => new(AdminResponse.BadRequest(message));
+}
