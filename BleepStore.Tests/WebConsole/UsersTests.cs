@@ -50,6 +50,26 @@ public sealed class UsersTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
+    public async Task The_user_page_checks_a_permission()
+    {
+        await PutAsync("a.txt");
+        await SignInAsync("#/users/");
+        await Button("New user").First.ClickAsync();
+        await Dialog.GetByLabel("Name").FillAsync(Name);
+        await Dialog.GetByLabel("Access level").SelectOptionAsync("Read files");
+        await Dialog.GetByLabel("Bucket").SelectOptionAsync(Bucket);
+        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Create user" }).ClickAsync();
+        await ReadKeyAsync();
+
+        await Page.GetByLabel("Bucket or file").FillAsync($"{Bucket}/a.txt");
+        await Button("Check").ClickAsync();
+        await Page.GetByText($"of user {Name} allows s3:GetObject").WaitForAsync();
+        await Page.GetByLabel("Action", new() { Exact = true }).SelectOptionAsync("s3:PutObject");
+        await Button("Check").ClickAsync();
+        await Page.GetByText("No identity-based policy allows s3:PutObject").WaitForAsync();
+    }
+
+    [Fact]
     public async Task A_user_who_cannot_delete_versions_can_undo_a_deletion()
     {
         await S3.PutBucketVersioningAsync(new() { BucketName = Bucket, VersioningConfig = new() { Status = VersionStatus.Enabled } }, Cancelled);

@@ -13,6 +13,7 @@ import { explainPolicy, identityExamples } from '../panels/policies.js';
 import { showSecret } from '../panels/secret.js';
 import { granting } from './grant.js';
 import { documentIn, kinds, listed, mayChange, saveInlinePolicy } from './iam.js';
+import { policyCheck } from './policy-check.js';
 
 const done = request => request.then(() => true);
 
@@ -252,6 +253,7 @@ export async function identityPage(context, place, name) {
       'Access',
       policies(context, kind, name, may),
       place === 'users' && groupsOf(context, name, may),
+      place === 'users' && session.has('server') && policyCheck(context, name),
       place === 'groups' && members(context, name, may),
       place === 'roles' && trust(context, name, may),
     ),
