@@ -9,7 +9,7 @@ internal sealed record TraceFilter(string? Bucket = null, string? User = null, b
 {
     public bool Matches(in RequestSummary summary)
         => (Bucket is null || Bucket == summary.Bucket)
-            && (!IsErrorsOnly || summary.Status >= StatusCodes.Status400BadRequest)
+            && (!IsErrorsOnly || summary.Status >= StatusCodes.Status400BadRequest || summary.Cause is not null)
             && summary.Duration >= MinDuration
             && (User is null || MatchesUser(summary));
 

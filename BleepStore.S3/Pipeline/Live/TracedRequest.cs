@@ -62,7 +62,7 @@ internal sealed record TracedRequest : TraceLine
             Key = Shorten(summary.Key),
             Status = summary.Status,
             Error = isError ? summary.ErrorCode : null,
-            Reason = isError ? Shorten(summary.Cause ?? summary.ErrorMessage) : null,
+            Reason = Shorten(summary.Cause ?? (isError ? summary.ErrorMessage : null)),
             BytesIn = summary.BytesReceived,
             BytesOut = summary.BytesSent,
             DurationMs = Math.Round(summary.Duration.TotalMilliseconds, 3),

@@ -97,6 +97,7 @@ public sealed class TracePartsTests
     [Theory]
     [InlineData(403, "A policy denies it.", "A policy denies it.")]
     [InlineData(403, null, "The message.")]
+    [InlineData(200, "Denied 1 of 2 keys.", "Denied 1 of 2 keys.")]
     [InlineData(304, null, null)]
     public void The_reason_for_an_error_is_its_cause_or_else_its_message(int status, string? cause, string? reason)
         => TracedRequest.Of(Summaries.Of(status: status) with { Cause = cause, ErrorMessage = "The message." }, "here", time: default).Reason.ShouldBe(reason);

@@ -38,7 +38,7 @@ public sealed class TraceTests
         Fields(stored, "type", "operation", "bucket", "status", "bytes_in", "request_id", "reason")
             .ShouldBe(["request", "PutObject", "photos", "200", "5", put.Header("x-amz-request-id"), null]);
         Fields(denied, "user", "status", "error", "http").ShouldBe(["ann", "403", "AccessDenied", null]);
-        denied["reason"]!.ToString().ShouldNotBeEmpty();
+        denied["reason"]!.ToString().ShouldStartWith("No identity-based policy allows s3:GetObject");
         Fields(forged, "user", "access_key", "error").ShouldBe([null, accessKey, "SignatureDoesNotMatch"]);
     }
 
