@@ -32,7 +32,8 @@ const byStatus = { 0: 'Unreachable', 403: 'AccessDenied', 404: 'NotFound', 413: 
 /** Returns a user-facing message for an error. */
 export function explain(error) {
   // The server names the policy or setting that denied a request, if the caller may know it.
-  if (error.code === 'AccessDenied' && error.message && !/^Access ?Denied\.?$/i.test(error.message)) return `Access denied. ${error.message}`;
+  if (error.code === 'AccessDenied' && error.message && !/^Access ?Denied\.?$/i.test(error.message))
+    return `Access denied. ${error.message.replace(/^Access Denied\. /, '')}`;
   const known = words[error.code] ?? (error.status === undefined || error.message && error.code ? undefined : words[byStatus[error.status]]);
   return known ?? error.message ?? String(error);
 }
