@@ -265,7 +265,7 @@ export const self = context =>
       facts([
         ['Name', context.session.name],
         ['Account', context.session.account],
-        ['ARN', context.session.arn],
+        ['ARN', h('code', {}, context.session.arn)],
       ]),
     ),
     group('Credentials', keys(context, undefined, true)),

@@ -71,7 +71,7 @@ export function replication({ admin, signal }, bucket) {
           h('p', { class: 'soft' }, `Showing ${number(status.failures.length)} of ${number(status.failed)}`),
           action('Show more', () => pages.set(destination, (pages.get(destination) ?? 0) + 1))),
         list('Keys that differ', status.differing_reasons.map(entry => [count(entry.count, 'key'), entry.reason, `For example: ${entry.key}`])),
-        status.differing > 0 && h('p', { class: 'hint' }, `To list them all, run "bleepstore replication differences ${bucket}".`),
+        status.differing > 0 && h('p', { class: 'footer hint' }, `To list them all, run "bleepstore replication differences ${bucket}".`),
         list('Versions left out', status.left_out_reasons
           .filter(entry => !status.differing_reasons.some(other => other.cause !== 'left_out' && other.reason === entry.reason))
           .map(entry => [count(entry.count, 'version'), entry.reason, `Most recent: ${entry.last_key}`])),

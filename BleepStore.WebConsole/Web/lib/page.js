@@ -15,11 +15,8 @@ export function heading({ crumbs, actions = [], tabs = [] }) {
 /** Renders tabs from [label, href, isCurrent] entries. On a narrow screen, the strip scrolls to the current tab. */
 export function tabStrip(label, all, look = '') {
   const strip = h('nav', { class: `tabs ${look}`, 'aria-label': label }, all.map(([text, to, isCurrent]) => h('a', { href: to, 'aria-current': isCurrent && 'page' }, text)));
-  const observer = new ResizeObserver(() => {
-    strip.querySelector('[aria-current]')?.scrollIntoView({ inline: 'center', block: 'nearest' });
-    observer.disconnect();
-  });
-  observer.observe(strip);
+  const current = strip.querySelector('[aria-current]');
+  if (current) new ResizeObserver(() => { strip.scrollLeft = current.offsetLeft - (strip.clientWidth - current.offsetWidth) / 2; }).observe(strip);
   return strip;
 }
 

@@ -23,7 +23,7 @@ export function marks(place, item) {
   const { details = {} } = item, label = `Restore ${labelOf(item)} from archive`;
   return [
     details.error && isFile(item) && mark('Unknown', 'alert', '', `Failed to check whether this file is public or archived. ${details.error}`),
-    details.public && mark('Public', 'globe', 'bad', 'Anyone who can reach this server can read this file without credentials.'),
+    details.public && mark('Public', 'globe', 'bad', 'Anyone who can reach this server is allowed to read this file without credentials.'),
     details.archived && mark('Archived', 'archive', 'warn', 'Restore this file to preview, download or copy it.'),
     details.archived && place.may('RestoreObject') && button('Restore', () => restoreArchived(place, [item]), { tabindex: '-1', 'aria-label': label }),
   ];
