@@ -117,7 +117,7 @@ public sealed class EverydayTaskTests(ConsoleFixture fixture) : ConsoleTest(fixt
             var block = new PublicAccessBlockConfiguration { BlockPublicPolicy = !restricts, RestrictPublicBuckets = restricts };
             await S3.PutPublicAccessBlockAsync(new() { BucketName = Bucket, PublicAccessBlockConfiguration = block }, Cancelled);
             await Button("Make public").ClickAsync();
-            await Dialog.GetByText(restricts ? "RestrictPublicBuckets" : "BlockPublicPolicy").WaitForAsync();
+            await Dialog.GetByText(restricts ? "access block (RestrictPublicBuckets)" : "access block (BlockPublicPolicy)").WaitForAsync();
         }
 
         async Task<HttpStatusCode> StatusAsync(string key)

@@ -31,6 +31,9 @@ const byStatus = { 0: 'Unreachable', 403: 'AccessDenied', 404: 'NotFound', 413: 
 
 /** Returns a user-facing message for an error. */
 export function explain(error) {
+  const setting = error.code === 'AccessDenied' && / the (BlockPublic(?:Policy|Acls)) setting /.exec(error.message)?.[1];
+  if (setting) return `The bucket’s public access block (${setting}) prevents this. To allow it, change Public access on the Access tab.`;
+
   // The server names the policy or setting that denied a request, if the caller may know it.
   if (error.code === 'AccessDenied' && error.message && !/^Access ?Denied\.?$/i.test(error.message))
     return `Access denied. ${error.message.replace(/^Access Denied\. /, '')}`;
