@@ -49,7 +49,8 @@ internal sealed class CheckedCallers(IMetadataStore metadata, ICredentialLookup 
             "anonymous" or "*" => new CheckedCaller(Caller.Anonymous.Instance),
             "root" => new CheckedCaller(new Caller.Account(account, account, AccessKey: "", IsRoot: false)),
             _ => throw new AdminException(AdminResponse.NotFound(
-                $"The account has no user {LogText.Quote(name)}. Pass a user name, an access key, role/NAME, root or anonymous.")),
+                $"The account has no user {LogText.Quote(name)}, and no role or permanent access key has that name. "
+                + "Pass a user name, an access key, role/NAME, root or anonymous.")),
         };
     }
 

@@ -20,7 +20,7 @@ internal sealed record CheckedPermission(IncomingRequest Request, AccessRequirem
     {
         var name = S3Actions.All.Keys.FirstOrDefault(known => known.Equals(action, StringComparison.OrdinalIgnoreCase)
             || known.AsSpan("s3:".Length).Equals(action, StringComparison.OrdinalIgnoreCase))
-            ?? throw Invalid($"{LogText.Quote(action)} is not an S3 action. Pass one action, such as s3:GetObject or s3:ListBucket.");
+            ?? throw Invalid(DescribeUnknown(action));
         var (bucket, key) = name == ListBuckets ? (null, null) : Split(name, resource);
         var request = new IncomingRequest
         {
@@ -40,12 +40,17 @@ internal sealed record CheckedPermission(IncomingRequest Request, AccessRequirem
         return new CheckedPermission(request, FindRequirement(name, request) with { VersionId = versionId });
     }
 
+    private static string DescribeUnknown(string action) => action.Contains(':', StringComparison.Ordinal)
+        && !action.StartsWith("s3:", StringComparison.OrdinalIgnoreCase)
+            ? $"Only S3 actions can be checked. To see why {LogText.Quote(action)} is denied, send the request while 'bleepstore trace --errors' runs."
+            : $"{LogText.Quote(action)} is not an S3 action. Pass one action, such as s3:GetObject (also for HeadObject) or s3:ListBucket.";
+
     private static (string? Bucket, string? Key) Split(string action, string resource)
     {
         var path = resource.StartsWith(ArnPrefix, StringComparison.Ordinal) ? resource[ArnPrefix.Length..]
             : resource.StartsWith("s3://", StringComparison.Ordinal) ? resource["s3://".Length..]
             : resource;
-        var parts = path.Split('/', 2);
+        var parts = path.TrimStart('/').Split('/', 2);
         var key = parts is [_, { Length: > 0 } rest] ? rest : null;
         return (S3Actions.All[action], key) switch
         {

@@ -20,6 +20,8 @@ internal sealed record AssumedValue(string Key, string? Value);
 /// <summary>Decides a permission without a request, using the evaluator and the records that a request would use.</summary>
 internal sealed class PolicyChecker(IMetadataStore metadata, AccessExplainer explainer, ReadOnlyMode readOnly, TimeProvider time)
 {
+    private const string MissingObject = "The result can differ for an object that exists. Pass the exact key of one, without wildcards.";
+
     private static readonly S3OperationDefinition Definition = new("CheckPolicy", "GET", S3Resource.Bucket)
     {
         Summary = "Checks a permission.",
@@ -44,7 +46,7 @@ internal sealed class PolicyChecker(IMetadataStore metadata, AccessExplainer exp
             check.Resource,
             explanation.Cause,
             [.. assumed],
-            explanation.IsAllowed ? [.. ListLimits(check).Prepend(caller.Note).OfType<string>()] : []);
+            explanation.IsAllowed ? [.. ListLimits(check).Prepend(caller.Note).OfType<string>()] : check.IsObjectMissing ? [MissingObject] : []);
     }
 
     /// <summary>Lists what could still reject a request that has the permission.</summary>

@@ -107,6 +107,8 @@ public sealed class PolicyCheckTests(ITestOutputHelper output)
         [
             ("bob s3:GetObject photos/cat", "no user 'bob'"), ("ann s3:Get* photos/cat", "not an S3 action"), ("ann s3:GetObject photos", "applies to an object"),
             ("ann s3:ListBucket photos/a", "applies to a bucket"), ("ann s3:ListBucket absent", "does not exist"),
+            ("ann iam:CreateUser *", "Only S3 actions can be checked"), ("AKIAABSENT s3:ListBucket photos", "no role or permanent access key"),
+            ("ann s3:GetObject photos/*", "Pass the exact key"),
             ("ann s3:ListBucket photos --context aws:username=bob", "not a condition key that a request supplies"),
         ];
         foreach (var (arguments, error) in mistakes)
