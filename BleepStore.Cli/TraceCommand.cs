@@ -14,7 +14,7 @@ internal sealed class TraceCommand(CommandBuilder cli)
 {
     private readonly Option<string?> _bucket = new("--bucket") { Description = "Show only requests for this bucket", HelpName = "NAME" };
     private readonly Option<string?> _user = new("--user") { Description = "Show only this user name, access key or ARN, or 'anonymous'", HelpName = "USER" };
-    private readonly Option<bool> _errors = new("--errors") { Description = "Show only requests with a status of 400 or higher" };
+    private readonly Option<bool> _errors = new("--errors") { Description = "Show only failed requests, and batch deletes with denied keys" };
     private readonly Option<bool> _verbose = new("--verbose", "-v") { Description = "Also show queries and headers, without secrets" };
     private readonly Option<bool> _json = new("--json") { Description = "Print requests and notices as JSON Lines" };
     private readonly Option<string?> _slowerThan = new("--slower-than")
@@ -35,7 +35,7 @@ internal sealed class TraceCommand(CommandBuilder cli)
         var details = string.Create(
             CultureInfo.InvariantCulture,
             $"user={request.User ?? request.AccessKey ?? "-"} client={request.Client} in={request.BytesIn} out={request.BytesOut} {request.DurationMs:0.0}ms");
-        yield return request.Error is null ? $"{summary}  {details}" : $"{summary}  {details}  {request.Error}: {request.Reason}";
+        yield return $"{summary}  {details}  {request.DescribeFailure()}".TrimEnd();
         if (request.Http is not { } http)
         {
             yield break;

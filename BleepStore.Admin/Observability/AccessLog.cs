@@ -34,7 +34,7 @@ internal sealed partial class AccessLog(ILoggerFactory loggers) : IRequestObserv
             LogText.Escape(summary.Method, maxLength: 16),
             summary.Operation ?? "-",
             LogText.Escape(summary.Bucket),
-            LogText.Escape(summary.Key),
+            LogText.Escape(summary.ErrorCode is null ? summary.Key : LogText.HideSignatures(summary.Key)),
             summary.Status,
             summary.ErrorCode ?? "-",
             summary.BytesReceived,

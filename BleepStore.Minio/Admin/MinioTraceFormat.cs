@@ -53,7 +53,7 @@ internal static class MinioTraceFormat
     {
         var duration = TimeSpan.FromMilliseconds(request.DurationMs);
         var path = request.Key is null ? $"/{request.Bucket}" : $"/{request.Bucket}/{request.Key}";
-        var error = request.Error is null ? "" : LogText.EscapeControls($"{request.Error}: {request.Reason}");
+        var error = LogText.EscapeControls(request.DescribeFailure() ?? "");
         json.WriteNumber("type", S3Type);
         json.WriteString("time", request.Time - duration);
         json.WriteString("funcname", "s3." + (request.Operation ?? "Unknown"));

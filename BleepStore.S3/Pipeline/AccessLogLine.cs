@@ -43,7 +43,7 @@ internal static class AccessLogLine
             (deleted?.Key ?? incoming.Key) is { } key ? Uri.EscapeDataString(key).Replace("%2F", "/", StringComparison.Ordinal) : "-",
             Quote($"{incoming.Method} {RedactSecrets(context.Features.Get<IHttpRequestFeature>()?.RawTarget ?? incoming.RawPath)} {context.Request.Protocol}"),
             (deleted is null ? response.Status : StatusCodes.Status204NoContent).ToString(CultureInfo.InvariantCulture),
-            response.Error?.Code ?? response.FindHeader("x-amz-error-code") ?? "-",
+            response.Failure?.Code ?? "-",
             Number(deleted is null ? exchange.BytesSent : 0),
             ObjectSize(incoming, response),
             duration.TotalMilliseconds.ToString("F0", CultureInfo.InvariantCulture),

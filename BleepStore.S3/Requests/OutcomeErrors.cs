@@ -9,7 +9,7 @@ internal static class OutcomeErrors
     public static readonly S3Error NotOwner = S3Errors.AccessDenied.WithCause(
         "The object belongs to another account. The WRITE grant in the bucket's ACL covers only the caller's own objects.");
 
-    private static readonly S3Error Locked = S3Errors.AccessDenied.WithMessage("Access Denied because object protected by object lock.").WithCause(
+    public static readonly S3Error Locked = S3Errors.AccessDenied.WithMessage("Access Denied because object protected by object lock.").WithCause(
         "Object Lock protects the version with a legal hold or a retention period. Only governance retention can be bypassed.");
 
     private static readonly S3Error VersioningReplicated = S3Errors.InvalidBucketState.WithMessage(

@@ -85,6 +85,12 @@ internal sealed class DeleteObjects(IMetadataStore metadata, ObjectDeleter delet
             entry.Error = OutcomeErrors.Map(outcome.Status, entry.Key);
         }
 
+        // The cause explains only the first key.
+        if (accepted.FirstOrDefault(entry => entry.Outcome?.Status == Commands.WriteStatus.ObjectLocked) is { } locked)
+        {
+            locked.Error = await DeleteObject.ExplainLockAsync(metadata, request.Bucket, locked.Key, locked.VersionId, time.GetUtcNow(), cancellationToken);
+        }
+
         var deleted = accepted.Where(entry => entry.Error is null).Select(entry => (entry.Key, entry.VersionId ?? entry.Outcome?.VersionId));
         return CreateResponse(entries, isQuiet).WithDeletedKeys([.. deleted], FindCause(entries));
     }

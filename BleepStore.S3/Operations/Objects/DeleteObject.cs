@@ -63,8 +63,21 @@ internal sealed class DeleteObject(IMetadataStore metadata, ObjectDeleter delete
                 Retry = RetryIdentities.FromRequest(request, condition)?.WithPayload([]),
             },
             cancellationToken);
+        if (outcomes[0].Status == Commands.WriteStatus.ObjectLocked)
+        {
+            return await ExplainLockAsync(metadata, request.Bucket, request.Key, versionId, time.GetUtcNow(), cancellationToken);
+        }
+
         return OutcomeErrors.Map(outcomes[0], request) is { } error
             ? WriteConditions.WithCondition(error, condition)
             : S3Response.NoContent().WithDeleted(outcomes[0]);
+    }
+
+    /// <summary>Returns the error for a version that Object Lock has kept, with the hold or retention as its cause.</summary>
+    public static async ValueTask<S3Error> ExplainLockAsync(
+        IMetadataStore metadata, BucketRecord bucket, string key, string? versionId, DateTimeOffset now, CancellationToken cancellationToken)
+    {
+        var version = versionId is null ? null : await metadata.FindVersionAsync(bucket.BucketId, key, versionId, cancellationToken);
+        return LockCause.Find(version, now) is { } cause ? OutcomeErrors.Locked.WithCause(cause) : OutcomeErrors.Locked;
     }
 }

@@ -32,9 +32,9 @@ internal static class WebsiteErrorPage
             .WithError(error);
     }
 
-    /// <summary>Adds machine-readable error headers.</summary>
+    /// <summary>Adds machine-readable error headers, and records the error for logs and traces.</summary>
     public static S3Response WithError(this S3Response response, S3Error error)
-        => response.With("x-amz-error-code", error.Code).With("x-amz-error-message", error.Message);
+        => response.AsErrorPage(error).With("x-amz-error-code", error.Code).With("x-amz-error-message", error.Message);
 
     private static void AppendList(StringBuilder page, S3Error error, string? requestId)
     {

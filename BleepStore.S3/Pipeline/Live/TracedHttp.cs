@@ -7,8 +7,6 @@ namespace BleepStore.S3.Pipeline.Live;
 /// <summary>The query and headers of a traced request. Only values that are known to be harmless are kept, and bodies never are.</summary>
 internal sealed record TracedHttp(string Protocol, string Query, Dictionary<string, string> RequestHeaders, Dictionary<string, string> ResponseHeaders)
 {
-    public const string Redacted = "*REDACTED*";
-
     private const int MaxFields = 48;
     private const int MaxNameLength = 64;
     private const int MaxValueLength = 256;
@@ -52,8 +50,8 @@ internal sealed record TracedHttp(string Protocol, string Query, Dictionary<stri
 
     private static string Describe(QueryParameter parameter)
         => parameter.Value.Length == 0 ? parameter.Name
-            : ShownParameters.Contains(parameter.Name) ? $"{parameter.Name}={Shorten(Uri.EscapeDataString(parameter.Value))}"
-            : $"{parameter.Name}={Redacted}";
+            : ShownParameters.Contains(parameter.Name) ? $"{parameter.Name}={Show(Uri.EscapeDataString(parameter.Value))}"
+            : $"{parameter.Name}={LogText.Redacted}";
 
     private static Dictionary<string, string> Describe(IHeaderDictionary headers)
     {
@@ -61,11 +59,11 @@ internal sealed record TracedHttp(string Protocol, string Query, Dictionary<stri
         foreach (var (name, value) in headers.Where(header => IsName(header.Key)).Take(MaxFields))
         {
             // A copy source can have a query.
-            shown[name] = ShownHeaders.Contains(name) ? Shorten(value.ToString().Split('?')[0]) : Redacted;
+            shown[name] = ShownHeaders.Contains(name) ? Show(value.ToString().Split('?')[0]) : LogText.Redacted;
         }
 
         return shown;
     }
 
-    private static string Shorten(string value) => TracedRequest.Shorten(value, MaxValueLength)!;
+    private static string Show(string value) => TracedRequest.Show(value, MaxValueLength)!;
 }

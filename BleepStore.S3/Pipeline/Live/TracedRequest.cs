@@ -1,5 +1,6 @@
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Pipeline.Audit;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Pipeline.Live;
 
@@ -54,15 +55,15 @@ internal sealed record TracedRequest : TraceLine
             RequestId = summary.RequestId,
             User = NameOf(summary.Caller),
             Principal = (summary.Caller as Caller.Account)?.Arn,
-            AccessKey = Shorten(AccessKeyOf(summary)),
+            AccessKey = Show(AccessKeyOf(summary)),
             Client = summary.RemoteAddress,
-            Method = Shorten(summary.Method)!,
+            Method = Show(summary.Method)!,
             Operation = summary.Operation,
-            Bucket = Shorten(summary.Bucket),
-            Key = Shorten(summary.Key),
+            Bucket = Show(summary.Bucket),
+            Key = Show(summary.Key),
             Status = summary.Status,
             Error = isError ? summary.ErrorCode : null,
-            Reason = Shorten(summary.Cause ?? (isError ? summary.ErrorMessage : null)),
+            Reason = Show(summary.Cause ?? (isError ? summary.ErrorMessage : null)),
             BytesIn = summary.BytesReceived,
             BytesOut = summary.BytesSent,
             DurationMs = Math.Round(summary.Duration.TotalMilliseconds, 3),
@@ -82,8 +83,12 @@ internal sealed record TracedRequest : TraceLine
     public static string? AccessKeyOf(in RequestSummary summary)
         => summary.AccessKey ?? (summary.Rejection is { } rejection ? AuditRecord.FindClaimedKey(rejection) : null);
 
-    public static string? Shorten(string? text, int maxLength = MaxTextLength)
-        => text is null || text.Length <= maxLength ? text : text[..(char.IsHighSurrogate(text[maxLength - 1]) ? maxLength - 1 : maxLength)] + "…";
+    /// <summary>Shortens text from a request, and hides any signature in it.</summary>
+    public static string? Show(string? text, int maxLength = MaxTextLength) => LogText.HideSignatures(
+        text is null || text.Length <= maxLength ? text : text[..(char.IsHighSurrogate(text[maxLength - 1]) ? maxLength - 1 : maxLength)] + "…");
+
+    /// <summary>Returns the error code and the reason, or null if nothing failed. A batch delete with denied keys has only a reason.</summary>
+    public string? DescribeFailure() => Error is null ? Reason : $"{Error}: {Reason}";
 
     public override int MeasureBytes()
     {

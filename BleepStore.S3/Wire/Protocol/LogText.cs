@@ -1,12 +1,16 @@
 using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
+using System.Text.RegularExpressions;
 
 namespace BleepStore.S3.Wire.Protocol;
 
 /// <summary>Escapes untrusted text so that it cannot forge log entries or send control sequences to a terminal.</summary>
-internal static class LogText
+internal static partial class LogText
 {
+    public const string Redacted = "*REDACTED*";
+
     private const int MaxQuotedLength = 160;
 
     // Control characters, line separators, and bidirectional or zero-width marks.
@@ -18,6 +22,19 @@ internal static class LogText
 
     private static readonly SearchValues<char> ControlCharacters = SearchValues.Create(Controls);
     private static readonly SearchValues<char> UnsafeCharacters = SearchValues.Create([.. Controls, '"', '\\']);
+
+    [GeneratedRegex(
+        "(?<name>(?:signature|security-token)(?:=|:|%3D|%253D))[a-z0-9%+/=_-]{16,}",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture,
+        matchTimeoutMilliseconds: Timeout.Infinite)]
+    private static partial Regex Signature { get; }
+
+    /// <summary>
+    /// Hides signatures and session tokens in text from a request. A client that garbles its separators sends them as a part of another
+    /// value, such as the object key, and error messages quote such values.
+    /// </summary>
+    [return: NotNullIfNotNull(nameof(text))]
+    public static string? HideSignatures(string? text) => text is null ? null : Signature.Replace(text, "${name}" + Redacted);
 
     public static bool HasControls(ReadOnlySpan<char> text) => text.ContainsAny(ControlCharacters);
 
@@ -39,7 +56,7 @@ internal static class LogText
     }
 
     /// <summary>Puts a short piece of untrusted text in single quotes, for use in a sentence.</summary>
-    public static string Quote(string text) => $"'{EscapeSlowly(text, MaxQuotedLength, ControlCharacters)}'";
+    public static string Quote(string text) => $"'{EscapeSlowly(HideSignatures(text), MaxQuotedLength, ControlCharacters)}'";
 
     private static string EscapeSlowly(string text, int maxLength, SearchValues<char> escaped)
     {

@@ -5,7 +5,7 @@ namespace BleepStore.S3.Wire.Protocol;
 internal sealed record QueryError(int Status, string Code, string Message)
 {
     /// <inheritdoc cref="S3Error.Cause"/>
-    public string? Cause { get => field ?? (Status == StatusCodes.Status403Forbidden ? Message : null); init; }
+    public string? Cause { get => field ?? (Status == StatusCodes.Status403Forbidden ? LogText.HideSignatures(Message) : null); init; }
 
     /// <summary>Returns a copy with a cause for operators.</summary>
     public QueryError WithCause(string? cause) => this with { Cause = cause };

@@ -16,7 +16,7 @@ internal sealed record S3Error(int Status, string Code, string Message)
     /// Why the request was rejected. Only operators see it, so it may name policies and objects, but never a secret. For a 403, it defaults to
     /// the message.
     /// </summary>
-    public string? Cause { get => field ?? (Status == StatusCodes.Status403Forbidden ? Message : null); init; }
+    public string? Cause { get => field ?? (Status == StatusCodes.Status403Forbidden ? LogText.HideSignatures(Message) : null); init; }
 
     /// <summary>Returns a copy with a cause for operators.</summary>
     public S3Error WithCause(string cause) => this with { Cause = cause };

@@ -12,7 +12,7 @@ internal sealed class S3Response
     private const int InitialHeaderCapacity = 8;
 
     private List<KeyValuePair<string, string>>? _headers;
-    private BatchOutcome? _batch;
+    private Outcome? _outcome;
 
     private S3Response(int status) => Status = status;
 
@@ -50,10 +50,13 @@ internal sealed class S3Response
     public Func<PipeWriter, CancellationToken, Task>? WriteBody { get; private init; }
 
     /// <summary>The keys that a batch delete removed. Each gets its own line in the bucket's access log.</summary>
-    public IReadOnlyList<(string Key, string? VersionId)> DeletedKeys => _batch?.DeletedKeys ?? [];
+    public IReadOnlyList<(string Key, string? VersionId)> DeletedKeys => _outcome?.DeletedKeys ?? [];
+
+    /// <summary>The <see cref="Error"/>, or the error that the content of a website's response describes.</summary>
+    public S3Error? Failure => Error ?? _outcome?.PageError;
 
     /// <summary>Why the request, or a part of a batch delete, was rejected. See <see cref="S3Error.Cause"/>.</summary>
-    public string? Cause => Error?.Cause ?? _batch?.Cause;
+    public string? Cause => Failure?.Cause ?? _outcome?.Cause;
 
     public static S3Response Ok() => new(200);
 
@@ -118,7 +121,14 @@ internal sealed class S3Response
     /// <param name="cause">Why keys were denied, or null if none was.</param>
     public S3Response WithDeletedKeys(IReadOnlyList<(string Key, string? VersionId)> keys, string? cause)
     {
-        _batch = new BatchOutcome(keys, cause);
+        _outcome = new Outcome(keys, cause, PageError: null);
+        return this;
+    }
+
+    /// <summary>Records the error that this response's content describes.</summary>
+    public S3Response AsErrorPage(S3Error error)
+    {
+        _outcome = new Outcome([], Cause: null, error);
         return this;
     }
 
@@ -142,5 +152,6 @@ internal sealed class S3Response
         return document;
     }
 
-    private sealed record BatchOutcome(IReadOnlyList<(string Key, string? VersionId)> DeletedKeys, string? Cause);
+    // One field holds these rare values, so that other responses stay small.
+    private sealed record Outcome(IReadOnlyList<(string Key, string? VersionId)> DeletedKeys, string? Cause, S3Error? PageError);
 }

@@ -81,6 +81,13 @@ public sealed class TraceTests
         await trace.ReadUntilAsync(field, prefix + "GetObject");
         await server.SendAsync("HEAD", "/photos", signer: new TestSigner(Secret, "swapped"));
         await trace.ReadUntilAsync(field, prefix + "HeadBucket");
+        foreach (var garbled in (string[])["%3FSignature=", "?versionId=1%26X-Amz-Security-Token=", "?AWSAccessKeyId=a&Signature=b&Expires=1%26Signature="])
+        {
+            await server.SendAsync(new TestRequest("HEAD", $"/photos/a{garbled}{Secret}", server.Endpoint.Authority));
+            await trace.ReadUntilAsync(field, prefix + "HeadObject");
+        }
+
+        await server.SendAsync(new TestRequest("GET", "/", server.Endpoint.Authority).With("Authorization", $"AWS4-HMAC-SHA256 a=b,c=d,Signature:{Secret}"));
         await server.SendAsync(presigned);
         await trace.ReadUntilAsync(field, prefix + "DeleteObject");
         await server.SendAsync(new TestRequest("POST", $"/?LDAPPassword={Secret}", server.Endpoint.Authority)
@@ -91,6 +98,17 @@ public sealed class TraceTests
         var text = string.Join('\n', trace.Lines);
         names.Append("versionId=null").Append("X-Amz-Signature=*REDACTED*").ShouldAllBe(name => text.Contains(name, StringComparison.Ordinal));
         new[] { Secret, signature, "Credential=" + server.AccessKey, server.SecretKey }.ShouldAllBe(secret => !text.Contains(secret, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task MinIO_clients_see_why_a_batch_delete_kept_keys()
+    {
+        await using var server = await StartAsync();
+        using var trace = await TraceClient.OpenAsync(server, TraceClient.MinioPath + "?err=true");
+
+        server.Services.GetRequiredService<LiveRequests>().Completed(Summaries.Of("DeleteObjects") with { Cause = "Denied 1 of 2 keys." });
+
+        Fields(await trace.ReadUntilAsync("funcname", "s3.DeleteObjects"), "error").ShouldBe(["Denied 1 of 2 keys."]);
     }
 
     [Theory]

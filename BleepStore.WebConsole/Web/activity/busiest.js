@@ -2,6 +2,7 @@
 import { chart } from '../administration/chart.js';
 import { fill, h } from '../lib/dom.js';
 import { bytes, visible } from '../lib/format.js';
+import { hasFailed } from './requests.js';
 
 const STEP = 2000, MIN_SPAN = 60_000, MAX_SPAN = 300_000, MAX_BUCKETS_PER_SAMPLE = 200;
 const LOOKS = ['first', 'second', 'third', 'fourth'];
@@ -61,7 +62,7 @@ export function busiest(signal) {
       for (const totals of [sample.all, sample.buckets.get(line.bucket)].filter(Boolean)) {
         totals.requests++;
         totals.bytes += line.bytes_in + line.bytes_out;
-        if (line.status >= 400) totals.errors++;
+        if (hasFailed(line)) totals.errors++;
       }
     },
     draw(isPaused) {

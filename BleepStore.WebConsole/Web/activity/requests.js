@@ -11,7 +11,10 @@ const decimals = new Intl.NumberFormat(navigator.languages, { maximumFractionDig
 
 const durationOf = ({ duration_ms: ms }) => (ms < 1000 ? `${decimals.format(ms)}\u00a0ms` : `${decimals.format(ms / 1000)}\u00a0s`);
 const operationOf = request => visible(request.operation ?? request.method);
-const errorOf = request => request.error && visible(`${request.error}: ${request.reason ?? ''}`);
+const errorOf = request => visible([request.error, request.reason].filter(Boolean).join(': '));
+
+// A batch delete with denied keys has the status 200 and a reason.
+export const hasFailed = request => request.status >= 400 || 'reason' in request;
 
 function showDetails(request) {
   const pairs = [
@@ -21,17 +24,17 @@ function showDetails(request) {
     ['Server', request.server], ['Request ID', request.request_id],
   ];
   open({ title: operationOf(request), look: 'sheet' },
-    h('div', { class: 'stack' }, request.error && h('p', { class: 'fault' }, errorOf(request)), facts(pairs.map(([name, value]) => [name, value && visible(value)]))));
+    h('div', { class: 'stack' }, hasFailed(request) && h('p', { class: 'fault' }, errorOf(request)), facts(pairs.map(([name, value]) => [name, value && visible(value)]))));
 }
 
 function rowOf(request) {
-  const look = request.status >= 500 ? 'bad' : request.status >= 400 ? 'warn' : 'good';
+  const look = request.status >= 500 ? 'bad' : hasFailed(request) ? 'warn' : 'good';
   const resource = visible([request.bucket, request.key].filter(Boolean).join('/'));
   return h('tr', {},
     h('td', { class: 'time' }, clock.format(new Date(request.time))),
     h('td', { class: 'status' }, h('b', { class: `badge ${look}` }, String(request.status))),
     h('td', { class: 'operation' }, h('button', { type: 'button', 'aria-haspopup': 'dialog', onclick: () => { showDetails(request); } }, operationOf(request))),
-    h('td', { class: 'resource' }, h('p', { class: 'cut' }, resource), request.error && h('p', { class: 'fault' }, errorOf(request))),
+    h('td', { class: 'resource' }, h('p', { class: 'cut' }, resource), hasFailed(request) && h('p', { class: 'fault' }, errorOf(request))),
     h('td', { class: 'user cut' }, visible(request.user ?? request.access_key ?? '–')),
     h('td', { class: 'size' }, bytes(request.bytes_in + request.bytes_out)),
     h('td', { class: 'duration' }, durationOf(request)));

@@ -26,9 +26,9 @@ internal sealed class RoleSessionActions(IMetadataStore metadata, AccountDirecto
             return QueryErrors.ValidationError.WithMessage($"{arn} is invalid");
         }
 
-        if (request.Find("ExternalId") is { Length: < 2 or > StsLimits.MaxExternalId } externalId)
+        if (request.Find("ExternalId") is { Length: < 2 or > StsLimits.MaxExternalId })
         {
-            throw QueryRequest.Invalid("ExternalId", externalId, $"Member must have length between 2 and {StsLimits.MaxExternalId}");
+            throw QueryRequest.Invalid("ExternalId", "...", $"Member must have length between 2 and {StsLimits.MaxExternalId}");
         }
 
         var tags = request.Tags(StsLimits.MaxSessionTags);

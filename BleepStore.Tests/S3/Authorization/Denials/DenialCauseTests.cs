@@ -165,7 +165,36 @@ public sealed class DenialCauseTests : IAsyncLifetime
         await _site.PutAsync("/locked", "", ("x-amz-bucket-object-lock-enabled", "true"));
         var version = (await _site.SendAsync(_site.Root, "PUT", "/locked/a", "a", ("x-amz-object-lock-legal-hold", "ON"))).Header("x-amz-version-id");
 
-        await ExpectAsync(_site.SendAsync(_site.Root, "DELETE", $"/locked/a?versionId={version}"), "protected by object lock.", "Object Lock protects the version");
+        await ExpectAsync(_site.SendAsync(_site.Root, "DELETE", $"/locked/a?versionId={version}"), "protected by object lock.", "the version with a legal hold.");
+
+        var retained = await _site.SendAsync(
+            _site.Root, "PUT", "/locked/b", "b", ("x-amz-object-lock-mode", "COMPLIANCE"), ("x-amz-object-lock-retain-until-date", "2099-01-01T00:00:00Z"));
+        var batch = await _site.SendAsync(
+            _site.Root, "POST", "/locked?delete", $"<Delete><Object><Key>b</Key><VersionId>{retained.Header("x-amz-version-id")}</VersionId></Object></Delete>");
+        (await _site.CauseAsync(batch)).ShouldEndWith("the version with compliance retention until 2099-01-01T00:00:00Z.");
+    }
+
+    [Fact]
+    public async Task A_signature_in_a_garbled_URL_is_not_logged()
+    {
+        const string Signature = "0123456789abcdef0123456789abcdef";
+
+        var response = await _site.SendAsync(sender: null, "GET", $"{Cat}%3FX-Amz-Signature={Signature}");
+
+        (await _site.CauseAsync(response)).ShouldContain("X-Amz-Signature=*REDACTED*");
+        _site.Server.Log.Lines.ShouldAllBe(line => !line.Contains(Signature, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_website_denial_has_a_cause()
+    {
+        await using var site = await StartAsync(options => options.Set("server.website_domains.0", "web.test"));
+        await site.PutAsync("/photos?website", "<WebsiteConfiguration><IndexDocument><Suffix>index</Suffix></IndexDocument></WebsiteConfiguration>");
+
+        var page = await RawConnection.SendAsync(site.Server.Endpoint, new TestRequest("GET", "/cat", "photos.web.test"), TestContext.Current.CancellationToken);
+
+        page.Status.ShouldBe(403);
+        (await site.CauseAsync(page)).ShouldStartWith("The request is anonymous. The bucket has no policy");
     }
 
     [Fact]
