@@ -14,10 +14,6 @@ internal sealed partial class S3ResponseWriter(RequestAdmission admission, TimeP
 {
     private const int FirstBytes = 64 * 1024;
 
-    // Data is stored in 64 KiB blocks. Each flush hands data to the socket thread, and that handoff costs as much as reading one block.
-    // Send two blocks per flush to halve the number of handoffs.
-    private const int ChunkBytes = 128 * 1024;
-
     /// <summary>
     /// The interval at which the server sends a space to keep the connection alive during a slow CopyObject or CompleteMultipartUpload
     /// request. AWS does the same.
@@ -235,8 +231,8 @@ internal sealed partial class S3ResponseWriter(RequestAdmission admission, TimeP
                 break;
             }
 
-            var buffer = output.GetMemory(ChunkBytes);
-            count = await content.ReadAsync(buffer[..(int)Math.Min(buffer.Length, remaining)], context.RequestAborted);
+            var size = (int)Math.Min(admission.SendBytes, remaining);
+            count = await content.ReadAsync(output.GetMemory(size)[..size], context.RequestAborted);
         }
 
         return response;

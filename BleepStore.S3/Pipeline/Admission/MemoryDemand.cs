@@ -29,7 +29,7 @@ internal sealed record BufferSizes(long WriteBytes, long ReadBytes)
 
     private const long SmallBytes = 1 << 20;
     private const long EncryptionBytes = 192 << 10;
-    private const long ResponseBytes = 192 << 10;
+    private const long UnsentBytes = 64 << 10;
 
     private const double SmallShare = 3.0 / 4;
     private const double DownloadShare = 5.0 / 8;
@@ -48,6 +48,12 @@ internal sealed record BufferSizes(long WriteBytes, long ReadBytes)
     /// <summary>The maximum number of bytes that Kestrel reads ahead on an HTTP/1.1 connection.</summary>
     public int ReadAheadBytes { get; init; } = MaxReadAheadBytes;
 
+    /// <summary>
+    /// The number of bytes that a download reads and sends at a time. Each send costs three thread switches, so this is as large as the
+    /// memory budget allows.
+    /// </summary>
+    public int SendBytes => 2 * ReadAheadBytes;
+
     /// <summary>The maximum size of a tier's buffers for one write, or 0 without tiers.</summary>
     public long TierWriteBytes { get; init; }
 
@@ -64,7 +70,10 @@ internal sealed record BufferSizes(long WriteBytes, long ReadBytes)
             length <= SmallBytes ? SmallShare : UploadShare);
 
     public MemoryDemand ForDownload(long length)
-        => new(Math.Min(length, ResponseBytes) + ReadBytes + Math.Min(length, ShardReadBytes), ExemptBytes, length <= SmallBytes ? SmallShare : DownloadShare);
+        => new(
+            Math.Min(length, SendBytes + UnsentBytes) + ReadBytes + Math.Min(length, ShardReadBytes),
+            ExemptBytes,
+            length <= SmallBytes ? SmallShare : DownloadShare);
 
     public static MemoryDemand ForDocument(long parsedBytes, long waitingBytes) => new(parsedBytes, waitingBytes, DocumentShare);
 }

@@ -18,6 +18,9 @@ internal sealed class RequestAdmission(
     public static readonly S3Error NoMemory = S3Errors.SlowDown.WithMessage(
         "Too many transfers are in progress. Retry later, or send fewer requests at once.");
 
+    /// <inheritdoc cref="BufferSizes.SendBytes"/>
+    public int SendBytes => buffers.SendBytes;
+
     /// <summary>Returns SlowDown if the request exceeds a rate limit.</summary>
     public S3Error? CheckRate(Exchange exchange)
     {
