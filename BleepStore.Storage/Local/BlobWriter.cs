@@ -21,13 +21,13 @@ internal sealed class BlobWriter : IDisposable
     // is hashed, and the final sync is shorter.
     private const long WritebackStride = 1024 * 1024;
 
-    // During a large upload, the file's pages are dropped from the page cache once they reach the disk. The upload then reuses that
-    // memory instead of evicting other data.
+    // The pages of a file that may not stay in the page cache are dropped at this interval, if they have reached the disk.
     private const long EvictionStride = 4 * WritebackStride;
 
     private readonly IStorageFile _file;
     private readonly BlobId _id;
     private readonly long? _declaredLength;
+    private readonly RecentWrites.Entry? _cached;
     private readonly int _capacity;
     private byte[] _buffer;
     private uint[] _frames;
@@ -36,8 +36,11 @@ internal sealed class BlobWriter : IDisposable
     private long _offset;
     private long _writebackStarted;
 
-    public BlobWriter(IStorageFile file, BlobId id, long? declaredLength)
+    /// <summary>Prepares to write a blob from the start of the file.</summary>
+    /// <param name="cached">The file's share of the page cache, or null to leave its pages alone.</param>
+    public BlobWriter(IStorageFile file, BlobId id, long? declaredLength, RecentWrites.Entry? cached = null)
     {
+        _cached = cached;
         _file = file;
         _id = id;
         _declaredLength = declaredLength;
@@ -162,7 +165,7 @@ internal sealed class BlobWriter : IDisposable
         _filled = 0;
         if (_offset - _writebackStarted >= WritebackStride)
         {
-            if (_offset / EvictionStride > _writebackStarted / EvictionStride)
+            if (_cached is { IsEvicted: true } && _offset / EvictionStride > _writebackStarted / EvictionStride)
             {
                 _file.Forget();
             }

@@ -51,6 +51,8 @@ public sealed class LocalObjectStorage : IObjectStorage
 
     internal PackStore Packs { get; }
 
+    internal RecentWrites RecentWrites { get; init; } = RecentWrites.Shared;
+
     internal SharedFiles Shared => _directories.Shared;
 
     /// <inheritdoc/>
@@ -111,8 +113,14 @@ public sealed class LocalObjectStorage : IObjectStorage
     }
 
     /// <summary>Syncs a complete temporary file and durably renames it into place.</summary>
-    internal Task PublishAsync(IStorageFile file, string temporary, BlobId id, bool mayReplace, CancellationToken cancellationToken)
-        => _syncThreads.RunAsync(static job => job.Run(), new PublishJob(this, file, temporary, id, mayReplace, cancellationToken));
+    /// <param name="cached">The result of <see cref="ReserveCache"/>.</param>
+    internal Task PublishAsync(IStorageFile file, string temporary, BlobId id, bool mayReplace, RecentWrites.Entry? cached, CancellationToken cancellationToken)
+        => _syncThreads.RunAsync(static job => job.Run(), new PublishJob(this, file, temporary, id, mayReplace, cached, cancellationToken));
+
+    /// <summary>Makes room in the page cache for a file that is about to be written. Returns null if its blob is small.</summary>
+    /// <param name="dataShards">The number of such files that the blob's data fills.</param>
+    internal RecentWrites.Entry? ReserveCache(BlobId id, long? length, int dataShards = 1)
+        => length * dataShards <= RecentWrites.SmallBlobBytes ? null : RecentWrites.Add(length, () => _ = ForgetAsync(id));
 
     /// <inheritdoc/>
     public async ValueTask<StoredBlob> CopyAsync(
@@ -268,13 +276,14 @@ public sealed class LocalObjectStorage : IObjectStorage
         try
         {
             long written;
-            using (var writer = new BlobWriter(file, address.Id, length))
+            var cached = ReserveCache(address.Id, length);
+            using (var writer = new BlobWriter(file, address.Id, length, cached))
             {
                 written = await writer.WriteAsync(content, cancellationToken);
             }
 
             _crashPoints.Hit(BlobCrashPoints.Written);
-            await PublishAsync(file, temporary, address.Id, mayReplace, cancellationToken);
+            await PublishAsync(file, temporary, address.Id, mayReplace, cached, cancellationToken);
             return new StoredBlob(address.Id, BackendName, "", written, BlobLayout.StoredLength(written));
         }
         catch
@@ -283,6 +292,24 @@ public sealed class LocalObjectStorage : IObjectStorage
             _fileSystem.TryDelete(temporary);
             throw;
         }
+    }
+
+    private async Task ForgetAsync(BlobId id)
+    {
+        try
+        {
+            await _syncThreads.RunAsync(static job => job.Storage.Forget(job.Id), (Storage: this, Id: id));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ObjectDisposedException)
+        {
+            // The disk has failed or was closed. The operating system reclaims the pages.
+        }
+    }
+
+    private void Forget(BlobId id)
+    {
+        using var file = _fileSystem.OpenFile(_directories.PathOf(id), writable: false);
+        file?.Forget();
     }
 
     private void WriteAndRemove(string path)
@@ -301,7 +328,8 @@ public sealed class LocalObjectStorage : IObjectStorage
 
     /// <summary>Syncs a temporary file and renames it into place. Runs on a sync thread.</summary>
     private sealed record PublishJob(
-        LocalObjectStorage Storage, IStorageFile File, string Temporary, BlobId Id, bool MayReplace, CancellationToken CancellationToken)
+        LocalObjectStorage Storage, IStorageFile File, string Temporary, BlobId Id, bool MayReplace, RecentWrites.Entry? Cached,
+        CancellationToken CancellationToken)
     {
         public void Run()
         {
@@ -319,6 +347,13 @@ public sealed class LocalObjectStorage : IObjectStorage
             }
 
             Storage._crashPoints.Hit(BlobCrashPoints.Renamed);
+
+            // An eviction before the rename could not find the file.
+            if (Cached is { IsEvicted: true })
+            {
+                File.Forget();
+            }
+
             directory.Sync();
             Storage._crashPoints.Hit(BlobCrashPoints.DirectorySynced);
         }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
 
@@ -62,6 +63,12 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
 
     /// <summary>Replaces the measurement of free space.</summary>
     public Func<long>? FreeSpace { get; set; }
+
+    /// <summary>Takes the length of a read from the page cache, and returns how much of it is cached. By default, nothing is.</summary>
+    public Func<int, int> Cached { get; set; } = static _ => 0;
+
+    /// <summary>The names of the files that were dropped from the page cache, once for each call.</summary>
+    public ConcurrentQueue<string> Forgotten { get; } = new();
 
     /// <summary>Sizes of the writes so far.</summary>
     public List<int> WriteSizes { get; } = [];
@@ -209,6 +216,8 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
             return inner.Read(buffer, offset);
         }
 
+        public int ReadCached(Span<byte> buffer, long offset) => inner.Read(buffer[..owner.Cached(buffer.Length)], offset);
+
         public void Write(ReadOnlySpan<byte> bytes, long offset)
         {
             var fault = owner.Next(FileOperation.Write);
@@ -241,7 +250,11 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
             inner.Sync();
         }
 
-        public void Forget() => inner.Forget();
+        public void Forget()
+        {
+            inner.Forget();
+            owner.Forgotten.Enqueue(Path.GetFileName(path));
+        }
 
         public void Dispose()
         {

@@ -17,6 +17,7 @@ internal sealed class DiskFileWrite(DiskSession session, BlobId id, long? length
     private Task _work = Task.CompletedTask;
     private IStorageFile? _file;
     private BlobWriter? _writer;
+    private RecentWrites.Entry? _cached;
     private SpaceClaim _claim;
     private long _admitted;
     private long _settled;
@@ -92,7 +93,8 @@ internal sealed class DiskFileWrite(DiskSession session, BlobId id, long? length
     {
         session.Files.RequireMounted();
         _file = session.Files.CreateFile(_temporary, LocalObjectStorage.GetPreallocationSize(length));
-        _writer = new BlobWriter(_file, id, length);
+        _cached = session.Storage.ReserveCache(id, length, new Shard(id, "", length ?? 0).DataShards);
+        _writer = new BlobWriter(_file, id, length, _cached);
 
         // The file's length is zero if the file system cannot preallocate.
         Settle(_file.Length);
@@ -115,7 +117,7 @@ internal sealed class DiskFileWrite(DiskSession session, BlobId id, long? length
 
     private async Task PublishAsync(bool mayReplace, CancellationToken cancellationToken)
     {
-        await session.Storage.PublishAsync(_file!, _temporary, id, mayReplace, cancellationToken);
+        await session.Storage.PublishAsync(_file!, _temporary, id, mayReplace, _cached, cancellationToken);
         _isPublished = true;
     }
 

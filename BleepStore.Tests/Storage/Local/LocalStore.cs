@@ -13,11 +13,13 @@ internal sealed class LocalStore : IAsyncDisposable
 
     private readonly TemporaryDirectory? _directory;
     private readonly PackOptions? _packs;
+    private readonly RecentWrites _recentWrites;
     private BlobIdSource _ids = new(0, 0);
 
     /// <summary>Opens a storage in a new directory; with null for <paramref name="packs"/> each blob has a file.</summary>
-    public LocalStore(ICrashPoints? crashPoints = null, PackOptions? packs = null, string? root = null)
+    public LocalStore(ICrashPoints? crashPoints = null, PackOptions? packs = null, string? root = null, RecentWrites? recentWrites = null)
     {
+        _recentWrites = recentWrites ?? RecentWrites.Shared;
         _directory = root is null ? new TemporaryDirectory() : null;
         Root = root ?? _directory!.Path;
         _packs = packs;
@@ -110,6 +112,6 @@ internal sealed class LocalStore : IAsyncDisposable
         var root = StorageRoot.Open(FileSystem, Root);
         root.Claim(StoreId, root.HighestBoot + 1);
         _ids = new BlobIdSource(0, root.HighestBoot);
-        return new LocalObjectStorage(root, crashPoints, _packs);
+        return new LocalObjectStorage(root, crashPoints, _packs) { RecentWrites = _recentWrites };
     }
 }
