@@ -36,6 +36,7 @@ internal static partial class LinuxCalls
     private const uint StartWritebackOnly = 2;
     private const int KeepSize = 1;
     private const int DontNeed = 4;
+    private const int NoWait = 8;
     private const int PunchHoleMode = 2;
     private const int DoNotFollowLinks = 0x100;
     private const uint BasicFields = 0x7ff;
@@ -43,6 +44,9 @@ internal static partial class LinuxCalls
     private const int BlockSize = 512;
 
     private static readonly bool IsArm = RuntimeInformation.ProcessArchitecture is Architecture.Arm64 or Architecture.Arm;
+
+    // musl exports preadv2 only since version 1.2.5.
+    private static readonly bool HasReadFlags = OperatingSystem.IsLinux() && NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "preadv2", out _);
 
     static LinuxCalls() => NativeImports.Register();
 
@@ -110,6 +114,24 @@ internal static partial class LinuxCalls
 
     /// <summary>Drops the file's clean pages from the page cache. Does nothing on other systems.</summary>
     public static void DropCached(SafeFileHandle file) => _ = OperatingSystem.IsLinux() ? AdviseCore(file, 0, 0, DontNeed) : 0;
+
+    /// <summary>
+    /// Reads only what the page cache holds, without waiting for the disk. Returns the number of bytes, which is 0 after any error and on other
+    /// systems.
+    /// </summary>
+    public static unsafe int ReadCached(SafeFileHandle file, Span<byte> buffer, long offset)
+    {
+        if (!HasReadFlags)
+        {
+            return 0;
+        }
+
+        fixed (byte* start = buffer)
+        {
+            var vector = stackalloc nint[] { (nint)start, buffer.Length };
+            return (int)Math.Max(0, ReadVectorsCore(file, vector, count: 1, offset, NoWait));
+        }
+    }
 
     /// <summary>Returns the free bytes that are available to an unprivileged process, or null on error.</summary>
     public static unsafe long? FreeBytes(string path)
@@ -214,6 +236,10 @@ internal static partial class LinuxCalls
     [LibraryImport("libc", EntryPoint = "sync_file_range", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static partial int SyncRangeCore(SafeFileHandle file, long offset, long length, uint flags);
+
+    [LibraryImport("libc", EntryPoint = "preadv2")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static unsafe partial nint ReadVectorsCore(SafeFileHandle file, nint* vectors, int count, long offset, int flags);
 
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]

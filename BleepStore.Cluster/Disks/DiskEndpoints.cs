@@ -120,6 +120,12 @@ internal sealed class DiskEndpoints(ClusterDisks disks)
             var size = (int)Math.Min(remaining, DiskProtocol.ChunkSize);
             count = await content.ReadAsync(body.GetMemory(size)[..size], cancellationToken);
             body.Advance(count);
+
+            // A cached shard and a fast peer never make this loop wait, so it would keep its thread from other requests.
+            if (ThreadPool.PendingWorkItemCount > 0)
+            {
+                await Task.Yield();
+            }
         }
     }
 

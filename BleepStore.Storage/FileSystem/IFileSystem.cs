@@ -71,6 +71,12 @@ public interface IStorageFile : IDisposable
     /// <summary>Fills <paramref name="buffer"/> from <paramref name="offset"/>; returns fewer bytes only at the end of the file.</summary>
     int Read(Span<byte> buffer, long offset);
 
+    /// <summary>
+    /// Reads what the page cache holds at <paramref name="offset"/>, without waiting for the disk. Returns the number of bytes, which may be 0.
+    /// Errors are left for <see cref="Read"/> to report.
+    /// </summary>
+    int ReadCached(Span<byte> buffer, long offset) => 0;
+
     /// <summary>Writes all bytes at <paramref name="offset"/>. If the call throws, the data may be partially written.</summary>
     void Write(ReadOnlySpan<byte> bytes, long offset);
 

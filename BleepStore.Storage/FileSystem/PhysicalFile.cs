@@ -25,6 +25,8 @@ internal sealed class PhysicalFile(SafeFileHandle handle, string path, IFatalErr
         return total;
     }
 
+    public int ReadCached(Span<byte> buffer, long offset) => LinuxCalls.ReadCached(handle, buffer, offset);
+
     public void Write(ReadOnlySpan<byte> bytes, long offset)
     {
         try

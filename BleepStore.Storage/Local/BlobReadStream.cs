@@ -89,6 +89,33 @@ internal sealed class BlobReadStream : ReadOnlyStream
         return total;
     }
 
+    /// <summary>
+    /// Reads and verifies whole frames that the page cache holds, without waiting for the disk. Returns 0 if there are none. A corrupt frame
+    /// counts as not cached, so that the next ordinary read reports it.
+    /// </summary>
+    public int ReadCached(Span<byte> buffer)
+    {
+        var (frame, within) = Math.DivRem(_position, BlobLayout.FrameSize);
+        if (_file is null || within != 0 || frame / BlobLayout.EntriesPerPage != _bufferedPage)
+        {
+            return 0;
+        }
+
+        int entry = (int)(frame % BlobLayout.EntriesPerPage);
+        int frames = (int)Math.Min(Math.Min(buffer.Length, _end - _position) / BlobLayout.FrameSize, BlobLayout.EntriesPerPage - entry);
+        int read = frames == 0 ? 0 : _file.ReadCached(buffer[..(frames * BlobLayout.FrameSize)], _position);
+        int count = 0;
+        while (read - count >= BlobLayout.FrameSize
+            && Crc32C.Append(0, buffer.Slice(count, BlobLayout.FrameSize)) == EntryAt(entry * BlobLayout.EntrySize))
+        {
+            count += BlobLayout.FrameSize;
+            entry++;
+        }
+
+        _position += count;
+        return count;
+    }
+
     public override async Task CopyToAsync(Stream destination, int bufferSize, CancellationToken cancellationToken)
     {
         byte[] buffer = ArrayPool<byte>.Shared.Rent(Math.Max(bufferSize, BlobLayout.FrameSize));

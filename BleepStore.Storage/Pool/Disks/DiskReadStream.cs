@@ -5,7 +5,8 @@ namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>
 /// Reads a range of a shard, using the disk's dedicated I/O threads. The data passes through a private buffer. Otherwise, a hung read could
-/// complete after the caller had stopped waiting, and overwrite a buffer that the caller had already reused.
+/// complete after the caller had stopped waiting, and overwrite a buffer that the caller had already reused. Frames that the page cache
+/// holds need neither a thread nor that buffer.
 /// </summary>
 internal sealed class DiskReadStream : ReadOnlyStream
 {
@@ -65,13 +66,10 @@ internal sealed class DiskReadStream : ReadOnlyStream
         }
     }
 
-    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
-    {
-        var count = Math.Min(buffer.Length, await FillAsync(cancellationToken));
-        _buffer.AsSpan(_consumed, count).CopyTo(buffer.Span);
-        _consumed += count;
-        return count;
-    }
+    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+        => !cancellationToken.IsCancellationRequested && ReadCached(buffer.Span) is > 0 and var count
+            ? new(count)
+            : ReadBufferedAsync(buffer, cancellationToken);
 
     /// <summary>Verifies the rest of the range without copying it.</summary>
     public async ValueTask SkipToEndAsync(CancellationToken cancellationToken)
@@ -98,6 +96,26 @@ internal sealed class DiskReadStream : ReadOnlyStream
         }
 
         base.Dispose(disposing);
+    }
+
+    private int ReadCached(Span<byte> buffer)
+    {
+        if (_isDisposed || _isFilling || _consumed < _filled || _file is null)
+        {
+            return 0;
+        }
+
+        var count = _file.ReadCached(buffer);
+        _position += count;
+        return count;
+    }
+
+    private async ValueTask<int> ReadBufferedAsync(Memory<byte> buffer, CancellationToken cancellationToken)
+    {
+        var count = Math.Min(buffer.Length, await FillAsync(cancellationToken));
+        _buffer.AsSpan(_consumed, count).CopyTo(buffer.Span);
+        _consumed += count;
+        return count;
     }
 
     /// <summary>Returns the number of buffered bytes, which is 0 only at the end.</summary>

@@ -154,6 +154,13 @@ internal sealed class WatchedFileSystem(IFileSystem inner, DiskHealth health, st
             }
         }
 
+        public int ReadCached(Span<byte> buffer, long offset)
+        {
+            // The kernel may start to read ahead, which can block if the disk's queue is full.
+            using var call = health.TryEnter();
+            return call is null ? 0 : file.ReadCached(buffer, offset);
+        }
+
         public void Write(ReadOnlySpan<byte> bytes, long offset)
         {
             using var call = health.Enter();
