@@ -19,9 +19,24 @@ public readonly record struct BlobId(UInt128 Value) : IComparable<BlobId>
     /// <summary>Length of the text form in characters.</summary>
     public const int TextLength = 32;
 
+    // ReadyToRun does not compile a method that passes a UInt128 by value, even inside another struct.
+    private readonly ulong _upper = (ulong)(Value >> 64);
+    private readonly ulong _lower = (ulong)(Value & ulong.MaxValue);
+
     public BlobId(uint node, uint boot, ulong sequence)
         : this(new UInt128(((ulong)node << 32) | boot, sequence))
     {
+    }
+
+    /// <summary>The 16 bytes as a big-endian number: node in the top 32 bits, then boot, then sequence.</summary>
+    public UInt128 Value
+    {
+        get => new(_upper, _lower);
+        init
+        {
+            _upper = (ulong)(value >> 64);
+            _lower = (ulong)(value & ulong.MaxValue);
+        }
     }
 
     /// <summary>
@@ -32,10 +47,10 @@ public readonly record struct BlobId(UInt128 Value) : IComparable<BlobId>
     public uint Node => (uint)(Untagged.Value >> TagShift);
 
     /// <summary>The boot number of the server run that created the id. Each server start gets a higher number.</summary>
-    public uint Boot => (uint)((Value >> 64) & uint.MaxValue);
+    public uint Boot => (uint)(_upper & uint.MaxValue);
 
     /// <summary>The sequence number within the boot.</summary>
-    public ulong Sequence => (ulong)(Value & ulong.MaxValue);
+    public ulong Sequence => _lower;
 
     /// <summary>True for an id from <see cref="BlobIdSource.NextLink"/>.</summary>
     internal bool IsLink => ((ushort)(Value >> TagShift) & LinkFlag) != 0;
