@@ -119,8 +119,11 @@ public sealed class LocalObjectStorage : IObjectStorage
 
     /// <summary>Makes room in the page cache for a file that is about to be written. Returns null if its blob is small.</summary>
     /// <param name="dataShards">The number of such files that the blob's data fills.</param>
-    internal RecentWrites.Entry? ReserveCache(BlobId id, long? length, int dataShards = 1)
-        => length * dataShards <= RecentWrites.SmallBlobBytes ? null : RecentWrites.Add(length, () => _ = ForgetAsync(id));
+    /// <param name="isWanted">False if the file is unlikely to be read soon.</param>
+    internal RecentWrites.Entry? ReserveCache(BlobId id, long? length, int dataShards = 1, bool isWanted = true)
+        => length * dataShards <= RecentWrites.SmallBlobBytes ? null
+            : isWanted ? RecentWrites.Add(length, () => _ = ForgetAsync(id))
+            : RecentWrites.Entry.Uncached;
 
     /// <inheritdoc/>
     public async ValueTask<StoredBlob> CopyAsync(

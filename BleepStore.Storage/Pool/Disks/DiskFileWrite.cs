@@ -34,6 +34,7 @@ internal sealed class DiskFileWrite(DiskSession session, BlobId id, long? length
 
             await AdmitAsync(length ?? 0, cancellationToken);
             ReleaseUnsentSpace();
+            _cached = ReserveCache(content, isRepair: mayReplace);
             await RunAsync(Create, cancellationToken);
             while (await content.ReadAsync(_writer!.Space, cancellationToken) is > 0 and var read)
             {
@@ -89,11 +90,18 @@ internal sealed class DiskFileWrite(DiskSession session, BlobId id, long? length
         }
     }
 
+    // Only the shards that the next read would choose stay cached: the data shards, or one replica on the node that received the upload.
+    private RecentWrites.Entry? ReserveCache(Stream content, bool isRepair)
+    {
+        var shard = new Shard(id, "", length ?? 0);
+        var isPreferred = shard.DataShards > 1 ? shard.Index < shard.DataShards : content is ILocalContent { IsFirstLocal: true };
+        return session.Storage.ReserveCache(id, length, shard.DataShards, isWanted: isPreferred && !isRepair);
+    }
+
     private void Create()
     {
         session.Files.RequireMounted();
         _file = session.Files.CreateFile(_temporary, LocalObjectStorage.GetPreallocationSize(length));
-        _cached = session.Storage.ReserveCache(id, length, new Shard(id, "", length ?? 0).DataShards);
         _writer = new BlobWriter(_file, id, length, _cached);
 
         // The file's length is zero if the file system cannot preallocate.

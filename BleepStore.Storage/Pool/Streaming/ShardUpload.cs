@@ -9,7 +9,7 @@ namespace BleepStore.Storage.Pool.Streaming;
 /// the shard's data from a ring buffer, which <see cref="ShardWriter"/> fills. Positions are offsets in the shard.
 /// </summary>
 /// <param name="progress">Signaled when the upload reaches <see cref="Goal"/> or ends.</param>
-internal sealed class ShardUpload(IDisk disk, int index, StripeRing ring, Wakeup progress, TimeProvider time) : ReadOnlyStream, IQueuedContent
+internal sealed class ShardUpload(IDisk disk, int index, StripeRing ring, Wakeup progress, TimeProvider time) : ReadOnlyStream, IQueuedContent, ILocalContent
 {
     /// <summary>A special position that means that the shard has been stored durably.</summary>
     public const long Stored = long.MaxValue;
@@ -33,6 +33,8 @@ internal sealed class ShardUpload(IDisk disk, int index, StripeRing ring, Wakeup
     public IDisk Disk => disk;
 
     public int Index => index;
+
+    public bool IsFirstLocal { get; init; }
 
     /// <summary>Completes, without an error, when the disk's write has ended.</summary>
     public Task Completion { get; private set; } = Task.CompletedTask;

@@ -42,7 +42,8 @@ internal sealed class ShardUploads : IAsyncDisposable
         {
             if (targets[index] is { } disk)
             {
-                _uploads.Add(new ShardUpload(disk, index, ring, _progress, time));
+                var isFirstLocal = disk is ILocalDisk && !_uploads.Exists(static upload => upload.IsFirstLocal);
+                _uploads.Add(new ShardUpload(disk, index, ring, _progress, time) { IsFirstLocal = isFirstLocal });
             }
         }
     }

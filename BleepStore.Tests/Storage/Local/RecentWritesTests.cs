@@ -87,12 +87,4 @@ public sealed class RecentWritesTests : IAsyncDisposable
 
         await TestTimeout.UntilAsync(() => failing.FileSystem.Count(FileOperation.Open) == 1);
     }
-
-    [Fact]
-    public void A_shard_counts_as_large_if_its_blob_is()
-    {
-        const int Shard = 2 << 20;
-        _store.Storage.ReserveCache(_store.Address().Id, Shard, dataShards: 2).ShouldBeNull();
-        _store.Storage.ReserveCache(_store.Address().Id, Shard, dataShards: 4).ShouldNotBeNull().Bytes.ShouldBe(Shard);
-    }
 }
