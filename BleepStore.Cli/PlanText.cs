@@ -31,8 +31,10 @@ internal static class PlanText
         return risks.Where(risk => risk.Names.Length > 0).Select(risk => $"changes that {risk.Risk}: {Subjects.Abbreviate(risk.Names, limit: 10)}");
     }
 
-    private static string Describe(RuleImpact impact)
-        => $"affects {(impact.IsComplete ? "" : "at least ")}{RedundancyText.Count(impact.Objects, "object")}"
+    internal static string Describe(RuleImpact impact)
+        => (impact is { IsComplete: false, Objects: 0 }
+                ? "affects none of the objects that were counted before the limit"
+                : $"affects {(impact.IsComplete ? "" : "at least ")}{RedundancyText.Count(impact.Objects, "object")}")
             + (impact.NoncurrentVersions > 0 ? $", {RedundancyText.Count(impact.NoncurrentVersions, "noncurrent version")}" : "")
             + (impact.Uploads > 0 ? $", {RedundancyText.Count(impact.Uploads, "upload")}" : "")
             + $"; {impact.Due} already due";

@@ -1,3 +1,4 @@
+using BleepStore.Cli;
 using BleepStore.Metadata;
 using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Rules.Configurations;
@@ -32,6 +33,13 @@ public sealed class DeclaredPlanTests : IAsyncDisposable
     [InlineData(All, $"{All},{Deny}", false)]
     public void A_policy_widens_access_if_it_gains_an_Allow_or_loses_a_Deny(string before, string after, bool widens)
         => PolicyWidening.Widens($$"""{"Statement":[{{before}}]}""", $$"""{"Statement":[{{after}}]}""").ShouldBe(widens);
+
+    [Theory]
+    [InlineData(0, true, "affects 0 objects; 0 already due")]
+    [InlineData(2, false, "affects at least 2 objects; 0 already due")]
+    [InlineData(0, false, "affects none of the objects that were counted before the limit; 0 already due")]
+    public void A_count_that_stopped_early_says_so(long objects, bool isComplete, string expected)
+        => PlanText.Describe(new RuleImpact(objects, NoncurrentVersions: 0, Uploads: 0, Due: 0, isComplete)).ShouldBe(expected);
 
     [Fact]
     public async Task A_dry_run_shows_a_deleting_rule_with_its_values_and_counts_its_objects()
