@@ -71,6 +71,8 @@ internal sealed class StoreOptions
             hasPool ? [await deployment.StartPoolAsync(storesAllInPool: false, cancellationToken)]
                 : nodes == 1 ? [await deployment.StartSingleAsync(cancellationToken)]
                 : await deployment.StartClusterAsync(nodes, cancellationToken, code));
-        return await compare([own, .. others], hasPool ? StoreShape.Pool : nodes == 1 ? StoreShape.OneDisk : StoreShape.Cluster) ? 0 : 1;
+        ComparedStore[] stores =
+            [own with { DataDirectory = deployment.DataDirectory }, .. others.Select(other => other with { DataDirectory = peers.DataDirectory })];
+        return await compare(stores, hasPool ? StoreShape.Pool : nodes == 1 ? StoreShape.OneDisk : StoreShape.Cluster) ? 0 : 1;
     }
 }

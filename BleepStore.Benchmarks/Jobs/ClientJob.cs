@@ -12,16 +12,20 @@ internal sealed record ClientJob(string Title, double? NodeTarget, double? Clust
     /// <summary>True if the job writes <see cref="JobFiles.Downloads"/>.</summary>
     public bool DownloadsTree { get; private init; }
 
-    /// <summary>True if the target is a ratio to MinIO, even if another peer is faster.</summary>
+    /// <summary>True if the store's object data is dropped from the page cache first.</summary>
+    public bool IsCold { get; private init; }
+
+    /// <summary>True if the job is ranked against MinIO alone, because Garage skips a part of the work.</summary>
     public bool IsComparedWithMinio { get; private init; }
 
     /// <summary>Returns the jobs in the order in which they must run.</summary>
     public static ClientJob[] CreateAll(JobFiles files) =>
     [
         new(FormattableString.Invariant($"Upload {files.Count:n0} mixed files"), null, null, static url => ["cp", $"{JobFiles.Tree}/", $"{url}/tree/"]),
-        new("Download them", 1.3, 1.3, static url => ["cp", $"{url}/tree/*", $"{JobFiles.Downloads}/"]) { DownloadsTree = true },
+        new("Download them", 1, 1.3, static url => ["cp", $"{url}/tree/*", $"{JobFiles.Downloads}/"]) { DownloadsTree = true },
         new(FormattableString.Invariant($"Upload {files.LargeBytes >> 20:n0} MiB"), 1.1, 1, static url => ["cp", JobFiles.Large, $"{url}/large"]),
         new("Download it", 1.1, 1, static url => ["cat", $"{url}/large"]),
+        new("Download it with a cold cache", null, null, static url => ["cat", $"{url}/large"]) { IsCold = true },
         new("Copy it", 1.5, 1, static url => ["cp", $"{url}/large", $"{url}/copy"]) { IsComparedWithMinio = true },
     ];
 

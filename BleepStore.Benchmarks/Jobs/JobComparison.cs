@@ -86,6 +86,11 @@ internal sealed class JobComparison(IReadOnlyList<ComparedStore> stores, StoreSh
 
         // Keep the previous job's dirty pages from slowing this one.
         await ExternalCommand.RunAsync("sync", ["--file-system", files.Root], cancellationToken);
+        if (job.IsCold)
+        {
+            PageCache.Drop(store.DataDirectory);
+        }
+
         var processIds = store.FindProcessIds();
         var (cpu, started) = (ProcessUsage.Cpu(processIds), Stopwatch.GetTimestamp());
         await ExternalCommand.RunAsync(start, cancellationToken);
@@ -101,9 +106,8 @@ internal sealed class JobComparison(IReadOnlyList<ComparedStore> stores, StoreSh
     private void WriteJob(string title, List<Timing>[] results, double? target, bool isComparedWithMinio = false)
     {
         var medians = results.Select(timings => Median(timings.Select(timing => timing.Seconds))).ToArray();
-        var ratio = medians.Skip(1).Min() / medians[0];
-        var (judged, peer) = isComparedWithMinio ? (medians[1] / medians[0], " × MinIO") : (ratio, "");
-        var verdict = target is null ? "" : Text($"≥ {target}{peer}{(judged < target ? " (**missed**)" : "")}");
+        var ratio = (isComparedWithMinio ? medians[1] : medians.Skip(1).Min()) / medians[0];
+        var verdict = target is null ? "" : Text($"≥ {target}{(isComparedWithMinio ? " × MinIO" : "")}{(ratio < target ? " (**missed**)" : "")}");
         WriteRow([title, .. results.Zip(medians, Format), Text($"{ratio:0.00}"), verdict]);
     }
 

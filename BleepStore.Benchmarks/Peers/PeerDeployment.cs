@@ -23,6 +23,9 @@ internal sealed record ComparedStore(string Name, string Version, IReadOnlyList<
     /// <summary>True if the store is only shown, and does not count toward the ratio.</summary>
     public bool IsReference { get; init; }
 
+    /// <summary>A directory that contains the store's data.</summary>
+    public string DataDirectory { get; init; } = "";
+
     /// <summary>Returns the processes of all nodes, including their etcd members.</summary>
     public int[] FindProcessIds() => [.. Nodes.SelectMany(node => ProcessUsage.WithChildren(node.Process.ProcessId))];
 }
@@ -41,6 +44,9 @@ internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
 
     private readonly string _directory = Directory.CreateTempSubdirectory("bleepstore-peers-").FullName;
     private readonly List<ChildServer> _processes = [];
+
+    /// <summary>The directory that holds the data of all peers.</summary>
+    public string DataDirectory => _directory;
 
     /// <summary>The certificate of the MinIO with TLS, if one has started. A later MinIO without TLS trusts it.</summary>
     public string? CertificateFile { get; private set; }

@@ -65,6 +65,9 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
 
     public long PeerRequests => _peerProxies.Sum(proxy => proxy.Requests);
 
+    /// <summary>The directory that holds the data of all servers.</summary>
+    public string DataDirectory => _directory;
+
     /// <summary>A connection string that bypasses the delay proxy.</summary>
     public string Database => TemporaryPostgres.ConnectionString(_postgres!.Port);
 

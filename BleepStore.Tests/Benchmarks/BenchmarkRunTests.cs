@@ -109,7 +109,7 @@ public sealed class BenchmarkRunTests
         var result = await ToolProcess.RunAsync(Command("jobs", "single", "--minio-only", "--files", "20", "--large-size", "2MiB", "--rounds", "2"), Token);
 
         result.ExitCode.ShouldBe(0, result.Describe());
-        foreach (var job in (string[])["Upload 20 mixed files, first after startup", "Upload 20 mixed files", "Download them", "Upload 2 MiB", "Download it", "Copy it"])
+        foreach (var job in (string[])["Upload 20 mixed files, first after startup", "Upload 20 mixed files", "Download them", "Upload 2 MiB", "Download it", "Download it with a cold cache", "Copy it"])
         {
             result.StandardOutput.ShouldMatch($@"\| {job} \|[^|]+\|[^|]+\| \d+\.\d\d \|");
         }
