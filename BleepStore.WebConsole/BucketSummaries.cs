@@ -6,6 +6,8 @@ using BleepStore.S3.Authorization;
 using BleepStore.S3.Operations.Access;
 using BleepStore.S3.Operations.Buckets;
 using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Acl;
+using BleepStore.S3.Rules.Policies;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.WebConsole;
@@ -63,6 +65,15 @@ internal sealed class BucketSummaries(Authorizer authorizer, IMetadataStore meta
         await context.Response.WriteAsync(summaries.ToJsonString(), cancellationToken);
     }
 
+    /// <summary>Unlike GetBucketPolicyStatus, does not count a public policy that the public access block overrides.</summary>
+    private static bool IsPublic(BucketRecord bucket, bool ignoresPublicAcls)
+    {
+        var access = BucketAccess.ForBucket(bucket);
+        var isPolicyPublic = access.Policy is { } policy && PublicPolicy.IsPublic(policy) && !access.Block.RestrictPublicBuckets;
+        var areAclsIgnored = access.AreAclsDisabled || access.Block.IgnorePublicAcls || ignoresPublicAcls;
+        return isPolicyPublic || (AclRules.IsPublic(bucket.Acl) && !areAclsIgnored);
+    }
+
     private async Task<JsonObject> DescribeAsync(VerifiedRequest request, BucketRecord bucket, CancellationToken cancellationToken)
     {
         var summary = new JsonObject();
@@ -73,7 +84,7 @@ internal sealed class BucketSummaries(Authorizer authorizer, IMetadataStore meta
 
         if (await IsAllowedAsync(request, bucket, GetBucketPolicyStatus.Definition, cancellationToken))
         {
-            summary["public"] = GetBucketPolicyStatus.IsPublic(bucket);
+            summary["public"] = IsPublic(bucket, request.Incoming.Dialect.IgnoresPublicAcls);
         }
 
         return summary;

@@ -37,6 +37,22 @@ public sealed class ActivityPageTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
+    public async Task Signing_out_closes_an_idle_stream()
+    {
+        var opened = Page.WaitForResponseAsync("**/admin/trace*");
+        await SignInAsync("#/activity");
+        (await opened).Status.ShouldBe(200);
+        await Page.EvaluateAsync("window.isWatching = true");
+
+        await Button("Account").ClickAsync();
+        await Page.GetByRole(AriaRole.Menuitem, new() { Name = "Sign out" }).ClickAsync();
+
+        // The browser closes the connections of a document that it unloads.
+        await Button("Sign in").WaitForAsync();
+        (await Page.EvaluateAsync<bool>("'isWatching' in window")).ShouldBeFalse();
+    }
+
+    [Fact]
     public async Task Lost_entries_and_a_revocation_are_shown_and_the_list_is_bounded()
     {
         const string Request = """{"type":"request","time":"2026-01-02T03:04:05Z","server":"a","method":"GET","status":200,"bytes_in":0,"bytes_out":0,"duration_ms":1}""";

@@ -24,6 +24,10 @@ public sealed class BucketAccessTests(ConsoleFixture bed) : ConsoleTest(bed)
         using var client = new HttpClient { BaseAddress = new Uri(S3.Config.ServiceURL) };
         (await client.GetStringAsync($"{Bucket}/a.txt", Cancelled)).ShouldBe("for all");
 
+        await S3.PutPublicAccessBlockAsync(new() { BucketName = Bucket, PublicAccessBlockConfiguration = new() { RestrictPublicBuckets = true } }, Cancelled);
+        await Page.ReloadAsync();
+        await Page.GetByText("Blocked", new() { Exact = true }).WaitForAsync();
+
         await Button("Block all: Public access").ClickAsync();
         await Page.GetByText("All public access is blocked.").WaitForAsync();
         using var answer = await client.GetAsync($"{Bucket}/a.txt", Cancelled);

@@ -35,6 +35,32 @@ public sealed class BucketSummaryTests(TestServerFixture fixture) : IClassFixtur
         text.ShouldBe(expected is null ? "{}" : $$"""{"{{name}}":{{expected}}}""");
     }
 
+    [Theory]
+    [InlineData("open-policy", "BlockPublicPolicy", false, true)]
+    [InlineData("restricted-policy", "RestrictPublicBuckets", false, false)]
+    [InlineData("open-acl", "RestrictPublicBuckets", true, true)]
+    public async Task A_bucket_is_public_only_if_the_public_access_block_lets_anyone_in(string name, string setting, bool hasPublicAcl, bool isPublic)
+    {
+        var cancellationToken = TestContext.Current.CancellationToken;
+        var root = new QueryClient(fixture.Server);
+        await root.S3Async("PUT", "/" + name);
+        await root.S3Async("DELETE", $"/{name}?publicAccessBlock");
+        await root.S3Async("DELETE", $"/{name}?ownershipControls");
+        var policy = $$"""{"Statement":[{"Effect":"Allow","Principal":"*","Action":"s3:ListBucket","Resource":"arn:aws:s3:::{{name}}"}]}""";
+        await root.S3Async("PUT", $"/{name}?policy", policy);
+        var acl = new TestRequest("PUT", $"/{name}?acl", fixture.Server.Endpoint.Authority);
+        acl.Headers.Add(new("x-amz-acl", hasPublicAcl ? "public-read" : "private"));
+        new TestSigner(fixture.Server.AccessKey, fixture.Server.SecretKey).SignHeader(acl, TimeProvider.System.GetUtcNow());
+        await RawConnection.SendAsync(fixture.Server.Endpoint, acl, cancellationToken);
+        await root.S3Async("PUT", $"/{name}?publicAccessBlock", $"<PublicAccessBlockConfiguration><{setting}>true</{setting}></PublicAccessBlockConfiguration>");
+
+        var (_, text) = await GetAsync((fixture.Server.AccessKey, fixture.Server.SecretKey), name);
+
+        ((bool)JsonNode.Parse(text)![name]!["public"]!).ShouldBe(isPublic);
+        var anonymous = new TestRequest("GET", "/" + name, fixture.Server.Endpoint.Authority);
+        (await RawConnection.SendAsync(fixture.Server.Endpoint, anonymous, cancellationToken)).Status.ShouldBe(isPublic ? 200 : 403);
+    }
+
     [Fact]
     public async Task Another_account_and_a_deleted_key_learn_nothing()
     {

@@ -57,6 +57,26 @@ public sealed class StaleEditorTests(ConsoleFixture fixture) : ConsoleTest(fixtu
         await Dialog.Locator("ins").GetByText("GOVERNANCE").WaitForAsync();
     }
 
+    [Theory]
+    [InlineData("access", "Create: Policy", "Theirs")]
+    [InlineData("access", "Change: Ownership", "BucketOwnerPreferred")]
+    [InlineData("settings", "Change: Encryption", "AES256")]
+    public async Task A_bucket_setting_that_changed_after_its_editor_opened_needs_consent(string tab, string button, string otherChange)
+    {
+        await SignInAsync($"#/buckets/{Bucket}/{tab}");
+        await Button(button).ClickAsync();
+        var policy = $$"""{"Statement":[{"Sid":"Theirs","Effect":"Deny","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::{{Bucket}}/a"}]}""";
+        await S3.PutBucketPolicyAsync(Bucket, policy, Cancelled);
+        var ownership = new OwnershipControls { Rules = [new() { ObjectOwnership = ObjectOwnership.BucketOwnerPreferred }] };
+        await S3.PutBucketOwnershipControlsAsync(new() { BucketName = Bucket, OwnershipControls = ownership }, Cancelled);
+        var encryption = new ServerSideEncryptionRule { ServerSideEncryptionByDefault = new() { ServerSideEncryptionAlgorithm = "AES256" } };
+        await S3.PutBucketEncryptionAsync(new() { BucketName = Bucket, ServerSideEncryptionConfiguration = new() { ServerSideEncryptionRules = [encryption] } }, Cancelled);
+        if (button == "Create: Policy")
+            await Dialog.GetByLabel("Policy", new() { Exact = true }).FillAsync(policy.Replace("Theirs", "Mine", StringComparison.Ordinal));
+
+        await SaveAndDeclineAsync(otherChange);
+    }
+
     [Fact]
     public async Task File_editors_notice_new_tags_and_a_replaced_file()
     {

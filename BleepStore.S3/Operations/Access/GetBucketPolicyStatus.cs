@@ -30,7 +30,7 @@ internal sealed class GetBucketPolicyStatus : IS3Operation
         }));
     }
 
-    public static bool IsPublic(BucketRecord bucket)
+    private static bool IsPublic(BucketRecord bucket)
     {
         var access = BucketAccess.ForBucket(bucket);
         return (access.Policy is { } policy && PublicPolicy.IsPublic(policy))

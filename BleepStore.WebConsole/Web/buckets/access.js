@@ -3,6 +3,7 @@ import { ask, confirm } from '../lib/dialogs.js';
 import { h } from '../lib/dom.js';
 import { jsonText } from '../lib/edits.js';
 import { check, field, input } from '../lib/forms.js';
+import { adminRequest } from '../lib/session.js';
 import { all, element, text } from '../lib/xml.js';
 import { edit, saying } from '../panels/editor.js';
 import { choices, linesOf } from '../panels/fields.js';
@@ -24,12 +25,18 @@ export async function findRestriction(place) {
     && 'The bucket’s public access block (RestrictPublicBuckets) overrides public policies. To allow them, change Public access on the Access tab.';
 }
 
+/** Asks for the status that the bucket list shows. S3's policy status also counts a policy that the public access block overrides. */
+async function isPublicInEffect({ session, bucket, signal }) {
+  const summaries = await adminRequest(await session.keys(), 'GET', '/console/bucket-summaries', { query: { names: bucket }, signal });
+  return summaries[bucket]?.public !== false;
+}
+
 export const publicAccess = (place, changed) =>
   line('Public access', place.signal, async () => {
     const [block, status] = await Promise.all([read(place, 'publicAccessBlock'), read(place, 'policyStatus').catch(() => undefined)]);
     const set = guards.filter(([name]) => text(block?.xml, name) === 'true').map(([name]) => name),
       isPublic = /true/i.test(text(status?.xml, 'IsPublic')),
-      isOverridden = set.includes('RestrictPublicBuckets') && set.includes('IgnorePublicAcls'),
+      isOverridden = isPublic && !(await isPublicInEffect(place)),
       may = place.may('PutPublicAccessBlock');
     const save = async names => {
       const document = element('PublicAccessBlockConfiguration', guards.map(([name]) => element(name, String(names.includes(name)))));

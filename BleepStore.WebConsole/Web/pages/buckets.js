@@ -14,7 +14,7 @@ const objects = name => href('buckets/:bucket/objects/*prefix', { bucket: name }
 const badge = (text, look, title) => h('b', { class: `badge ${look}`, title }, text);
 const versioning = state => (state === 'Enabled' ? badge('On', 'good') : state === 'Suspended' ? badge('Suspended', '') : h('span', { class: 'soft' }, 'Off'));
 const access = isPublic => (isPublic ? badge('Public', 'bad', 'The bucket policy or ACL allows public access.')
-  : h('span', { class: 'soft', title: 'The bucket policy and ACL do not allow public access. Individual files can have their own ACLs.' }, 'Private'));
+  : h('span', { class: 'soft', title: 'The bucket policy and ACL do not allow public access, or it is blocked. Individual files can have their own ACLs.' }, 'Private'));
 
 const row = bucket => ({
   cells: [
