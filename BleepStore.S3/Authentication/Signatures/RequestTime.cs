@@ -36,11 +36,12 @@ internal static class RequestTime
 
     /// <summary>Throws if the request time differs from the server time by more than <see cref="MaxSkew"/>.</summary>
     /// <exception cref="S3Exception">RequestTimeTooSkewed.</exception>
-    public static void CheckSkew(DateTimeOffset time, ReadOnlySpan<char> asSent, DateTimeOffset now)
+    public static void CheckSkew(DateTimeOffset time, ReadOnlySpan<char> asSent, DateTimeOffset now, string accessKey)
     {
         if ((time - now).Duration() > MaxSkew)
         {
-            throw new S3Exception(S3Errors.RequestTimeTooSkewed
+            var error = S3Errors.RequestTimeTooSkewed with { UnverifiedKey = accessKey };
+            throw new S3Exception(error
                 .WithCause(DescribeSkew(time, now))
                 .With("RequestTime", asSent.ToString())
                 .With("ServerTime", ToExtended(now))
@@ -55,11 +56,11 @@ internal static class RequestTime
         + $"the request was signed at {ToExtended(time)} and received at {ToExtended(now)}. Synchronize the clocks.");
 
     /// <summary>Creates the error for an expired presigned URL.</summary>
-    public static S3Exception Expired(string? lifetimeSeconds, DateTimeOffset expires, DateTimeOffset now)
+    public static S3Exception Expired(string? lifetimeSeconds, DateTimeOffset expires, DateTimeOffset now, string accessKey)
     {
         var error = S3Errors.AccessDenied.WithMessage("Request has expired")
             .WithCause($"The presigned URL expired at {ToExtended(expires)}. The server's time is {ToExtended(now)}.");
         error = lifetimeSeconds is null ? error : error.With("X-Amz-Expires", lifetimeSeconds);
-        return new S3Exception(error.With("Expires", ToExtended(expires)).With("ServerTime", ToExtended(now)));
+        return new S3Exception(error.With("Expires", ToExtended(expires)).With("ServerTime", ToExtended(now)) with { UnverifiedKey = accessKey });
     }
 }

@@ -51,9 +51,10 @@ internal static class SignatureV2
             throw new S3Exception(S3Errors.AccessDenied.WithMessage("AWS authentication requires a valid Date or x-amz-date header"));
         }
 
-        RequestTime.CheckSkew(signedAt, date, now);
+        var accessKey = text[..colon].ToString();
+        RequestTime.CheckSkew(signedAt, date, now, accessKey);
         var dateLine = amzDate is null ? date : "";
-        return new SignatureV2Claim(text[..colon].ToString(), text[(colon + 1)..].ToString(), dateLine, IsPresigned: false);
+        return new SignatureV2Claim(accessKey, text[(colon + 1)..].ToString(), dateLine, IsPresigned: false);
     }
 
     /// <summary>Reads the AWSAccessKeyId, Signature and Expires parameters of a presigned URL.</summary>
@@ -89,7 +90,7 @@ internal static class SignatureV2
 
         if (now.ToUnixTimeSeconds() > seconds)
         {
-            throw RequestTime.Expired(lifetimeSeconds: null, DateTimeOffset.FromUnixTimeSeconds(Math.Max(seconds, 0)), now);
+            throw RequestTime.Expired(lifetimeSeconds: null, DateTimeOffset.FromUnixTimeSeconds(Math.Max(seconds, 0)), now, accessKey);
         }
 
         // Base64 has no spaces, so a space must be a plus sign that was not escaped.

@@ -25,7 +25,7 @@ internal static class SignatureV4Header
         var credential = region is null
             ? CredentialScope.Parse(credentialText, SignatureLocation.Header)
             : CredentialScope.Parse(credentialText, region, SignatureLocation.Header);
-        var amzDate = SignedAt(request, now);
+        var amzDate = SignedAt(request, now, credential.AccessKey);
         credential.CheckDate(amzDate, SignatureLocation.Header);
         return new SignatureV4Claim
         {
@@ -79,7 +79,7 @@ internal static class SignatureV4Header
             : (credential, signedHeaders, signature);
     }
 
-    private static string SignedAt(IncomingRequest request, DateTimeOffset now)
+    private static string SignedAt(IncomingRequest request, DateTimeOffset now, string accessKey)
     {
         if (request.Header("x-amz-date") is { } amzDate)
         {
@@ -88,7 +88,7 @@ internal static class SignatureV4Header
                 throw NoDate();
             }
 
-            RequestTime.CheckSkew(time, amzDate, now);
+            RequestTime.CheckSkew(time, amzDate, now, accessKey);
             return amzDate;
         }
 
@@ -97,7 +97,7 @@ internal static class SignatureV4Header
             throw NoDate();
         }
 
-        RequestTime.CheckSkew(signedAt, date, now);
+        RequestTime.CheckSkew(signedAt, date, now, accessKey);
         return RequestTime.ToBasic(signedAt);
     }
 

@@ -30,7 +30,7 @@ internal static class SignatureV4Query
         }
 
         credential.CheckDate(parameters.Date, SignatureLocation.Query);
-        CheckLifetime(signedAt, parameters.Expires!, now);
+        CheckLifetime(signedAt, parameters.Expires!, now, credential.AccessKey);
         return new SignatureV4Claim
         {
             Credential = credential,
@@ -41,7 +41,7 @@ internal static class SignatureV4Query
         };
     }
 
-    private static void CheckLifetime(DateTimeOffset signedAt, string expires, DateTimeOffset now)
+    private static void CheckLifetime(DateTimeOffset signedAt, string expires, DateTimeOffset now, string accessKey)
     {
         if (!long.TryParse(expires, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var seconds))
         {
@@ -64,12 +64,12 @@ internal static class SignatureV4Query
         {
             throw new S3Exception(S3Errors.AccessDenied
                 .WithCause(RequestTime.DescribeSkew(signedAt, now))
-                .WithMessage("Request is not valid yet").With("ServerTime", RequestTime.ToExtended(now)));
+                .WithMessage("Request is not valid yet").With("ServerTime", RequestTime.ToExtended(now)) with { UnverifiedKey = accessKey });
         }
 
         if (now - signedAt > TimeSpan.FromSeconds(seconds))
         {
-            throw RequestTime.Expired(expires, signedAt.AddSeconds(seconds), now);
+            throw RequestTime.Expired(expires, signedAt.AddSeconds(seconds), now, accessKey);
         }
     }
 

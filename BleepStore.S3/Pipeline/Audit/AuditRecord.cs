@@ -89,6 +89,11 @@ internal sealed class AuditRecord(HttpContext context, string requestId, string 
     /// <summary>Returns the access key that a rejected request named, in a form that is safe to show.</summary>
     public static string? FindClaimedKey(S3Error error)
     {
+        if (error.UnverifiedKey is { } unverified)
+        {
+            return AccessKeys.Mask(unverified);
+        }
+
         var claimed = error.Details.FirstOrDefault(detail => detail.Key == "AWSAccessKeyId").Value;
         return claimed is not null && error.Code == S3Errors.InvalidAccessKeyId.Code ? AccessKeys.Mask(claimed) : claimed;
     }

@@ -16,5 +16,6 @@ internal sealed record TraceFilter(string? Bucket = null, string? User = null, b
     private bool MatchesUser(in RequestSummary summary)
         => string.Equals(User, TracedRequest.NameOf(summary.Caller), StringComparison.OrdinalIgnoreCase)
             || User == TracedRequest.AccessKeyOf(summary)
+            || User == summary.Rejection?.UnverifiedKey
             || User == (summary.Caller as Caller.Account)?.Arn;
 }

@@ -18,6 +18,9 @@ internal sealed record S3Error(int Status, string Code, string Message)
     /// </summary>
     public string? Cause { get => field ?? (Status == StatusCodes.Status403Forbidden ? LogText.HideSignatures(Message) : null); init; }
 
+    /// <summary>The access key of a request that was rejected before the key was looked up. It may be a mistyped secret, so mask it.</summary>
+    public string? UnverifiedKey { get; init; }
+
     /// <summary>Returns a copy with a cause for operators.</summary>
     public S3Error WithCause(string cause) => this with { Cause = cause };
 

@@ -43,6 +43,24 @@ public sealed class TraceTests
     }
 
     [Theory]
+    [InlineData("?AWSAccessKeyId=late-key&Signature=a&Expires=1", null)]
+    [InlineData("?X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential=late-key/20200101/us-east-1/s3/aws4_request"
+        + "&X-Amz-Date=20200101T000000Z&X-Amz-Expires=1&X-Amz-SignedHeaders=host&X-Amz-Signature=a", null)]
+    [InlineData("", "AWS4-HMAC-SHA256 Credential=late-key/20200101/us-east-1/s3/aws4_request,SignedHeaders=host,Signature=a")]
+    public async Task A_request_that_is_rejected_for_its_time_matches_its_access_key(string query, string? authorization)
+    {
+        await using var server = await StartAsync();
+        using var trace = await TraceClient.OpenAsync(server, "/admin/trace?user=late-key");
+        var request = new TestRequest("GET", "/photos/late" + query, server.Endpoint.Authority);
+        if (authorization is not null)
+            request.With("Authorization", authorization).With("x-amz-date", "20200101T000000Z");
+
+        await RawConnection.SendAsync(server.Endpoint, request, Token);
+
+        Fields(await trace.ReadUntilAsync("key", "late"), "status", "access_key").ShouldBe(["403", "la***"]);
+    }
+
+    [Theory]
     [InlineData("bucket=other", "b")]
     [InlineData("user=ANN", "c")]
     [InlineData("user=ann-key", "c")]
