@@ -7,6 +7,7 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Ldap;
+using BleepStore.S3.Authorization;
 
 namespace BleepStore.S3.Accounts;
 
@@ -14,7 +15,7 @@ namespace BleepStore.S3.Accounts;
 /// Keeps the IAM users and groups that stand for directory entries. They belong to the root account. A record is tied to its entry's stable ID,
 /// and only an administrator deletes it, so its name is never given to another person. Thread-safe.
 /// </summary>
-internal sealed class DirectoryIdentities(IMetadataStore metadata, RootAccount root, ExternalUserSettings settings, TimeProvider time)
+internal sealed class DirectoryIdentities(IMetadataStore metadata, LdapDirectory directory, RootAccount root, ExternalUserSettings settings, TimeProvider time)
 {
     private const int MaxName = 64;
     private const int MaxNamePrefix = 40;
@@ -132,7 +133,8 @@ internal sealed class DirectoryIdentities(IMetadataStore metadata, RootAccount r
         var changed = groups
             .Where(group => isActiveUser && entry.Groups.FindDoubt(group) is null)
             .Where(group => entry.Groups.Contains(group.Directory!) != identity.Groups.Contains(group.Name))
-            .ToLookup(group => entry.Groups.Contains(group.Directory!), group => group.Name);
+            .ToLookup(group => entry.Groups.Contains(group.Directory!));
+        var left = await ListLeftAsync(changed[false], entry.Groups, cancellationToken);
         var isConfirmed = !isActiveUser || await CanConfirmAsync(identity, entry, groups, cancellationToken);
         var command = new VerifyDirectoryIdentity
         {
@@ -144,11 +146,11 @@ internal sealed class DirectoryIdentities(IMetadataStore metadata, RootAccount r
             OtherIds = entry.OtherIdsFor(link),
             IsDomainScoped = entry.IsDomainScoped,
             IsConfirmed = isConfirmed,
-            Join = [.. changed[true]],
-            Leave = [.. changed[false]],
+            Join = [.. changed[true].Select(group => group.Name)],
+            Leave = [.. left],
         };
         var isDue = isActiveUser && isConfirmed && (now - link.VerifiedAt).Duration() >= settings.Ldap!.MaxOutage / 24;
-        if (isDue || changed.Count > 0 || !link.OtherIds.SequenceEqual(command.OtherIds, StringComparer.Ordinal)
+        if (isDue || changed.Contains(key: true) || left.Count > 0 || !link.OtherIds.SequenceEqual(command.OtherIds, StringComparer.Ordinal)
             || (link.Dn, link.Name, link.Suspension, link.IsDomainScoped) != (command.Dn, command.Name, command.Suspension, command.IsDomainScoped))
         {
             await metadata.ExecuteAsync(command, cancellationToken);
@@ -180,6 +182,36 @@ internal sealed class DirectoryIdentities(IMetadataStore metadata, RootAccount r
         var (prefix, hash) = (valid[..Math.Min(valid.Length, MaxNamePrefix)], Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(entry.Id))));
         ImmutableArray<string> generated = [$"{prefix}-{hash[..8]}", $"{prefix}-{hash[..20]}"];
         return valid == entry.Name && valid.Length <= MaxName ? generated.Insert(0, valid) : generated;
+    }
+
+    // A group's stored DN may be out of date. If it has moved below a base DN that cannot be read, the user may still be a member.
+    private async Task<List<string>> ListLeftAsync(IEnumerable<IdentityRecord> unlisted, Memberships found, CancellationToken cancellationToken)
+    {
+        var left = new List<string>();
+        foreach (var group in unlisted)
+        {
+            if (found.Failures.IsEmpty
+                || !await IdentityPolicies.CanDenyAsync(metadata, group, cancellationToken)
+                || await WasSearchedAsync(group.Directory!, found, cancellationToken))
+            {
+                left.Add(group.Name);
+            }
+        }
+
+        return left;
+    }
+
+    private async Task<bool> WasSearchedAsync(DirectoryLink group, Memberships found, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var current = await directory.ReadAsync(reader => reader.CheckAsync(IdentityKind.Group, group, cancellationToken), cancellationToken);
+            return current.Suspension != Suspensions.Missing && found.SearchedBases.Any(baseDn => DistinguishedName.IsWithin(current.Dn, baseDn));
+        }
+        catch (LdapException)
+        {
+            return false;
+        }
     }
 
     private async Task<bool> CanConfirmAsync(

@@ -77,6 +77,29 @@ public sealed class PartialDirectoryTests
         (await CanWriteAsync(ann), await CanWriteAsync(await site.SignInAsync("Zoë"))).ShouldBe((true, true));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_sign_in_ends_a_Deny_only_if_its_group_has_not_moved_out_of_sight(bool hasMoved)
+    {
+        const string Blocked = "cn=blocked," + Groups;
+        await using var ldap = await StartWithProjectsAsync(Bob);
+        await ldap.ChangeAsync(Group("blocked", Ann, Bob));
+        await using var site = await LdapSite.StartAsync(ldap.Configure, UseProjects);
+        await site.AllowAsync("--group", Editors);
+        await site.CreatePolicyAsync("nothing", QueryClient.Policy("Deny", "s3:*"));
+        await site.RunAsync(0, "ldap", "attach", "nothing", "--group", Blocked);
+        (await CanWriteAsync(await site.SignInAsync("ann"))).ShouldBeFalse();
+        await site.SyncAsync();
+
+        await ldap.RestartAsync($"access to dn.subtree={Projects} by * none");
+        await ldap.ChangeAsync(hasMoved
+            ? Entry(Blocked, "changetype: modrdn", "newrdn: cn=blocked", "deleteoldrdn: 1", "newsuperior: " + Projects)
+            : Entry(Blocked, "changetype: modify", "delete: member", Line("member", Ann)));
+
+        (await CanWriteAsync(await site.SignInAsync("ann"))).ShouldBe(!hasMoved);
+    }
+
     [Fact]
     public async Task A_limit_on_unindexed_searches_does_not_keep_a_removed_user()
     {
