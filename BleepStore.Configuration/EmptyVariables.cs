@@ -28,6 +28,10 @@ internal static class EmptyVariables
         ["server", "cors_default_origins", ..] => FindInField("AllowedOrigin", marked),
         ["auth", .., "account"] or ["queue", "targets", _, "accounts", ..] or ["encryption", "kms", "keys", _, "accounts", ..] => FindAlone(marked),
         ["replication", "targets", _, "bucket"] => FindAlone(marked),
+
+        // The missing group or policy may be the one with a Deny.
+        ["auth", "users" or "groups" or "roles", _, "groups" or "attached_policies", ..] => Find(marked),
+        ["storage", .., "aws" or "azure" or "gcp", "prefix"] => Find(marked),
         _ => null,
     };
 
@@ -36,7 +40,8 @@ internal static class EmptyVariables
     {
         foreach (var key in settings.Paths.Select(path => path.Replace(':', '.').ToLowerInvariant()))
         {
-            if (!key.StartsWith("server.buckets.", StringComparison.Ordinal) && settings.FindEmptyVariable(key) is { } variable && !HasAccount(key))
+            if (!key.StartsWith("server.buckets.", StringComparison.Ordinal) && settings.FindEmptyVariable(key) is { } variable
+                && !HasAccount(key) && !IsUnusedPrefix(key))
             {
                 settings.Reject(key, Explain(variable) + ".", isSecret: true);
             }
@@ -45,6 +50,10 @@ internal static class EmptyVariables
         // An empty entry only shortens a list of accounts. An empty list allows all accounts.
         bool HasAccount(string key) => key.Split('.') is [.. var list, _] && list[^1] == "accounts"
             && settings.Effective.Any(setting => setting.Key == string.Join('.', list) && setting.Value.Length > 0);
+
+        bool IsUnusedPrefix(string key) => key.Split('.') is [.. var storage, var backend, "prefix"]
+            && !settings.Effective.Any(setting => setting.Key == string.Join('.', storage) + ".backend"
+                && setting.Value.Equals(backend, StringComparison.OrdinalIgnoreCase));
     }
 
     private static string? Find(string marked)

@@ -59,6 +59,14 @@ public sealed class FileFormTests
     [InlineData("queue: {targets: [{name: a, type: webhook, url: 'https://a', accounts: '${EMPTY}'}]}", true)]
     [InlineData("queue: {targets: [{name: a, type: webhook, url: 'https://a', accounts: ['${EMPTY}']}]}", true)]
     [InlineData("queue: {targets: [{name: a, type: webhook, url: 'https://a', accounts: ['${EMPTY}', ann]}]}", false)]
+    [InlineData("auth: {users: [{" + User + ", groups: '${EMPTY}'}]}", true)]
+    [InlineData("auth: {users: [{" + User + ", groups: '${EMPTY:-}'}]}", false)]
+    [InlineData("auth: {users: [{" + User + ", groups: ['blocked${EMPTY}']}], groups: [{name: blocked}]}", true)]
+    [InlineData("auth: {groups: [{name: staff, attached_policies: 'AmazonS3FullAccess,${EMPTY}'}]}", true)]
+    [InlineData("storage: {backend: aws, aws: {bucket: data, region: us-east-1, prefix: '${EMPTY}'}}", true)]
+    [InlineData("storage: {backend: gcp, gcp: {bucket: data, prefix: 'stores/${EMPTY}'}}", true)]
+    [InlineData("storage: {tiers: [{name: cold, backend: azure, azure: {container: data, prefix: '${EMPTY}'}}]}", true)]
+    [InlineData("storage: {aws: {prefix: '${EMPTY}'}}", false)]
     public void A_widened_setting_that_cannot_be_skipped_is_an_error(string yaml, bool isRejected)
         => (Record.Exception(() => Load(yaml))?.Message.Contains("EMPTY is empty", StringComparison.Ordinal)).ShouldBe(isRejected ? true : null);
 
