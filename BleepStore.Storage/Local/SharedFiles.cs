@@ -64,10 +64,14 @@ internal sealed class SharedFiles(IFileSystem fileSystem, BlobDirectories direct
     public FileIdentity? Identify(BlobId id) => fileSystem.Identify(directories.PathOf(id));
 
     /// <summary>Lists the other blobs that have the same file. Reads the directory only if the file has several names.</summary>
-    public List<BlobId> ListLinks(BlobId id) => Identify(id) is { Links: > 1 } file
-        ? [.. directories.List((byte)id.Sequence).Select(static blob => blob.Id)
-            .Where(other => other != id && other.LinkTag == id.LinkTag && Identify(other)?.Inode == file.Inode)]
-        : [];
+    public List<BlobId> ListLinks(BlobId id) => Identify(id) is { Links: > 1 } file ? ListLinks(id, file.Inode) : [];
+
+    /// <summary>Lists the other blobs that have the given file, even if the blob itself has been deleted since.</summary>
+    public List<BlobId> ListLinks(BlobId id, ulong inode) => ListPossibleLinks(id).FindAll(other => Identify(other)?.Inode == inode);
+
+    /// <summary>Lists the other blobs whose ids allow them to share a blob's file. Some may have files of their own.</summary>
+    public List<BlobId> ListPossibleLinks(BlobId id)
+        => [.. directories.List((byte)id.Sequence).Select(static blob => blob.Id).Where(other => other != id && (other.MayLinkTo(id) || id.MayLinkTo(other)))];
 
     private Tally TallyOf(BlobId id) => _tallies[(byte)id.Sequence];
 

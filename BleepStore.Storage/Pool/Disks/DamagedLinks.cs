@@ -18,13 +18,23 @@ internal sealed class DamagedLinks(TimeProvider time)
 
     /// <summary>
     /// Adds the links to a shard that a read has found corrupt. Call it before that read ends, because the shard can be deleted afterward, and
-    /// then no longer leads to its links. Blocks the calling thread.
+    /// then no longer identifies its file. Blocks the calling thread.
     /// </summary>
     public void Add(SharedFiles files, Shard corrupt)
     {
+        if (corrupt.Locator.Length > 0)
+        {
+            return;
+        }
+
         try
         {
-            if (corrupt.Locator.Length == 0 && files.Identify(corrupt.Id) is { Links: > 1 } file)
+            if (files.Identify(corrupt.Id) is not { } file)
+            {
+                // A slow read that was bypassed can outlive its object. Reporting an intact shard only costs a repair.
+                Enqueue(corrupt, files.ListPossibleLinks(corrupt.Id));
+            }
+            else if (file.Links > 1)
             {
                 AddUnlessListed(files, corrupt, file.Inode, file.Links);
             }
@@ -60,12 +70,18 @@ internal sealed class DamagedLinks(TimeProvider time)
             _listings.Clear();
         }
 
-        var others = files.ListLinks(corrupt.Id);
-        var added = others.Take(DamageReports.MaxPending - _shards.Count).ToList();
-        added.ForEach(id => _shards.Enqueue(corrupt with { Id = id }));
+        var others = files.ListLinks(corrupt.Id, inode);
+        var added = Enqueue(corrupt, others);
 
         // If some links did not fit, list them again when half of the added ones have been repaired.
-        _listings[key] = new Listing(time.GetTimestamp(), RepeatAtLinks: added.Count < others.Count ? links - (added.Count / 2) : 0);
+        _listings[key] = new Listing(time.GetTimestamp(), RepeatAtLinks: added < others.Count ? links - (added / 2) : 0);
+    }
+
+    private int Enqueue(Shard corrupt, List<BlobId> links)
+    {
+        var added = links.Take(DamageReports.MaxPending - _shards.Count).ToList();
+        added.ForEach(id => _shards.Enqueue(corrupt with { Id = id }));
+        return added.Count;
     }
 
     private readonly record struct Listing(long At, long RepeatAtLinks);

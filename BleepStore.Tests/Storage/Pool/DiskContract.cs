@@ -248,6 +248,33 @@ public abstract class DiskContract : IAsyncLifetime
         Rig["d"].TakeDamagedLinks().ShouldBe([link]);
     }
 
+    [Fact]
+    public async Task A_read_that_finds_corruption_after_its_shard_was_deleted_reports_the_links()
+    {
+        var (source, unrelated) = (await WriteAsync(Separate), await WriteAsync(Separate));
+        var (link, path) = (LinkOf(source), FileOf(source));
+        (await Disk.TryLinkAsync(source, link.Id, Token)).ShouldBeTrue();
+        (await Disk.TryLinkAsync(unrelated, LinkOf(unrelated).Id, Token)).ShouldBeTrue();
+        using (var file = File.OpenHandle(path, FileMode.Open, FileAccess.Write))
+        {
+            await RandomAccess.WriteAsync(file, "damage"u8.ToArray(), 8 * Frame, Token);
+        }
+
+        Rig.FilesOf("d").Intercept = operation =>
+        {
+            if (operation == FileOperation.Read)
+            {
+                File.Delete(path);
+            }
+
+            return null;
+        };
+
+        (await Record.ExceptionAsync(() => ReadAsync(source, 0, Separate))).ShouldBeAssignableTo<IOException>().ShouldNotBeNull();
+
+        Rig["d"].TakeDamagedLinks().ShouldBe([link]);
+    }
+
     /// <summary>Returns the disk under test, which must store its shards on the disk of <see cref="Rig"/>.</summary>
     private protected abstract ValueTask<IDisk> ConnectAsync();
 
