@@ -38,6 +38,28 @@ public sealed class MinioApplicationTests(MinioModeFixture fixture) : IClassFixt
         (await CompleteAsync(fixture.Aws, bucket, xmlns, extra)).Outcome.ShouldBe("400 MalformedXML");
     }
 
+    [Fact]
+    public async Task The_largest_part_list_is_parsed_with_the_smallest_memory_budget()
+    {
+        await using var server = await TestServer.StartAsync(options => options.Set("server.compatibility", "minio").Set("limits.request_memory", "32MiB"));
+        (await server.SendAsync("PUT", "/files")).Status.ShouldBe(200);
+        var parts = Enumerable.Range(1, 10_000).Select(number => $"""
+                <Part>
+                    <PartNumber>{number}</PartNumber>
+                    <ETag>&quot;{number:x32}&quot;</ETag>
+                    <ChecksumSHA256>{Convert.ToBase64String(new byte[32])}</ChecksumSHA256>
+                    <LastModified>2025-01-01T00:00:00.000000000Z</LastModified>
+                    <Size>5368709120</Size>
+                </Part>
+            """);
+
+        var response = await server.SendAsync(
+            "POST", await StartUploadAsync(server, "files"), $"<CompleteMultipartUpload>{string.Join('\n', parts)}</CompleteMultipartUpload>");
+
+        // The parts are looked up only after the whole list has been accepted.
+        response.Outcome.ShouldBe("400 InvalidPart", response.Text);
+    }
+
     [Theory]
     [InlineData("<VersionID>null</VersionID>", 200)]
     [InlineData("<LastModified>2025-01-01T00:00:00Z</LastModified>", 404)]

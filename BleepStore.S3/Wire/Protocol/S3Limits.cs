@@ -20,7 +20,7 @@ internal static class S3Limits
     public const int MaxReplicationRules = 1000;
     public const int MaxReplicationDestinations = 28;
     public const long MaxDeleteXmlBytes = 2L << 20;
-    public const long MaxCompleteXmlBytes = 2L << 20;
+    public const long MaxCompleteXmlBytes = 4L << 20;
     public const long MaxXmlBytes = 64L << 10;
     public const long MaxLifecycleXmlBytes = 1L << 20;
     public const int MaxXmlElements = 100_000;

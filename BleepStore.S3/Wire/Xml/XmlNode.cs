@@ -24,7 +24,7 @@ internal sealed record XmlNode
     {
         DtdProcessing = DtdProcessing.Prohibit,
         XmlResolver = null,
-        MaxCharactersInDocument = S3Limits.MaxDeleteXmlBytes,
+        MaxCharactersInDocument = S3Limits.MaxCompleteXmlBytes,
         IgnoreComments = true,
         IgnoreProcessingInstructions = true,
         CheckCharacters = false,

@@ -17,7 +17,7 @@ public sealed class XmlAttackTests : IAsyncLifetime
     [
         ("CreateBucket", "/made", "PUT", "CreateBucketConfiguration", "MalformedXML", "MaxMessageLengthExceeded", 64 << 10),
         ("DeleteObjects", "/xml?delete", "POST", "Delete", "MalformedXML", "MalformedXML", 2 << 20),
-        ("CompleteMultipartUpload", "/xml/object?uploadId={uploadId}", "POST", "CompleteMultipartUpload", "MalformedXML", "MaxMessageLengthExceeded", 2 << 20),
+        ("CompleteMultipartUpload", "/xml/object?uploadId={uploadId}", "POST", "CompleteMultipartUpload", "MalformedXML", "MaxMessageLengthExceeded", 4 << 20),
         ("PutObjectAcl", "/xml/object?acl", "PUT", "AccessControlPolicy", "MalformedACLError", "MaxMessageLengthExceeded", 64 << 10),
         ("PutBucketAcl", "/xml?acl", "PUT", "AccessControlPolicy", "MalformedACLError", "MaxMessageLengthExceeded", 64 << 10),
         ("PutPublicAccessBlock", "/xml?publicAccessBlock", "PUT", "PublicAccessBlockConfiguration", "MalformedXML", "MaxMessageLengthExceeded", 64 << 10),
@@ -52,7 +52,7 @@ public sealed class XmlAttackTests : IAsyncLifetime
             var used = Environment.CpuUsage.TotalTime;
             var answer = await SendAsync(method, target, Attack(attack, root, max));
             answer.Outcome.ShouldBe($"400 {malformed}", $"{operation} {answer.Text}");
-            (GC.GetTotalAllocatedBytes(precise: true) - allocated).ShouldBeLessThan(64 << 20, operation);
+            (GC.GetTotalAllocatedBytes(precise: true) - allocated).ShouldBeLessThan(Math.Max(64 << 20, 24 * max), operation);
             (Environment.CpuUsage.TotalTime - used).ShouldBeLessThan(TimeSpan.FromSeconds(5), operation);
         }
 
