@@ -59,8 +59,8 @@ public sealed partial class RouteLimitTests
     {
         string[] known =
         [
-            "AdminCall", "AdminRequest", "Authorizer", "ConsoleArchive", "DiskEndpoints", "ExpectContinue", "OidcSignIn", "PostForm", "QueryPipeline",
-            "ReplicaProtocol", "RequestAdmission", "RequestBody", "S3Request", "S3RequestParser",
+            "AdminCall", "AdminRequest", "Authorizer", "ConsoleArchive", "DiskEndpoints", "ExpectContinue", "FileMarks", "OidcSignIn", "PostForm",
+            "QueryPipeline", "ReplicaProtocol", "RequestAdmission", "RequestBody", "S3Request", "S3RequestParser",
         ];
         string[] projects = ["Api", "Cluster", "Minio", "S3", "ServiceDefaults", "WebConsole"];
 
