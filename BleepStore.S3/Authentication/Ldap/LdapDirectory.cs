@@ -30,7 +30,9 @@ internal sealed class LdapDirectory(ExternalUserSettings external, TimeProvider 
         {
             try
             {
+#pragma warning disable CA2000 // The using declaration disposes it on every path.
                 await using var reader = await OpenAsync(server, isStrict: true, cancellationToken);
+#pragma warning restore CA2000
                 reachable[server] = await reader.CheckBasesAsync(cancellationToken);
                 var result = reachable[server] is [var unreadable, ..] ? throw new LdapException(unreadable.Problem) : await read(reader);
                 Volatile.Write(ref _preferred, settings.Servers.IndexOf(server));
@@ -74,10 +76,12 @@ internal sealed class LdapDirectory(ExternalUserSettings external, TimeProvider 
         bool LacksAllUsers(List<UnreadableBase> unreadable) => unreadable.Count(item => item.Kind == IdentityKind.User) == Settings!.UserBases.Length;
     }
 
+#pragma warning disable CA2000 // The reader owns the session and the controllers. A session that fails to connect holds nothing.
     private async Task<DirectoryReader> OpenAsync(Uri server, bool isStrict, CancellationToken cancellationToken)
     {
         var session = new LdapSession(server, Settings!);
         await session.ConnectAsync(cancellationToken);
         return new DirectoryReader(session, new DomainControllers(server, Settings!, _controllerTimeouts, time), Settings!, time) { IsStrict = isStrict };
     }
+#pragma warning restore CA2000
 }
