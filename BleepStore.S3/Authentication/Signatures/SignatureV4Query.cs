@@ -62,9 +62,11 @@ internal static class SignatureV4Query
         // Subtract instead of adding to avoid overflow near DateTimeOffset.MaxValue.
         if (signedAt - now > RequestTime.MaxSkew)
         {
-            throw new S3Exception(S3Errors.AccessDenied
+            var error = S3Errors.AccessDenied
                 .WithCause(RequestTime.DescribeSkew(signedAt, now))
-                .WithMessage("Request is not valid yet").With("ServerTime", RequestTime.ToExtended(now)) with { UnverifiedKey = accessKey });
+                .WithMessage("Request is not valid yet")
+                .With("ServerTime", RequestTime.ToExtended(now));
+            throw new S3Exception(error with { UnverifiedKey = accessKey });
         }
 
         if (now - signedAt > TimeSpan.FromSeconds(seconds))
