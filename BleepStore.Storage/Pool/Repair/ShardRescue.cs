@@ -87,6 +87,29 @@ internal sealed class ShardRescue(PoolContext pool)
         => placement.Slots.Count(slot => layout.IsOnline(slot.Disk) ? slot.IsConfirmed : layout.Map.Find(slot.Disk)?.State == DiskState.Active)
             < placement.DataShards;
 
+    // The shards that were found may be old copies on a disk that is about to be removed, so those on a disk that may return still count.
+    private static Placement KeepOfflineShards(PoolLayout layout, Placement before, Placement found)
+    {
+        var slots = found.Slots.ToList();
+        foreach (var (index, slot) in before.Slots.Index())
+        {
+            if (before.DataShards != found.DataShards || slot.IsMissing || layout.IsOnline(slot.Disk) || !layout.MayBeReadable(slot.Disk)
+                || slots.Exists(other => other.Disk == slot.Disk))
+            {
+                continue;
+            }
+
+            var place = found.DataShards == 1 ? slots.Count : index;
+            slots.AddRange(Enumerable.Repeat(Slot.Missing, Math.Max(0, place + 1 - slots.Count)));
+            if (slots[place].IsMissing)
+            {
+                slots[place] = slot with { IsSuspect = true };
+            }
+        }
+
+        return new Placement(found.DataShards, [.. slots]) { Revision = before.Revision + 1 };
+    }
+
     private void UpdateStage(PoolLayout layout)
     {
         var fingerprint = layout.Fingerprint;
@@ -140,7 +163,7 @@ internal sealed class ShardRescue(PoolContext pool)
         // Do not queue the old shards for deletion here. ShardReleaser.FindSurplusAsync queues them once the blob has all its shards again.
         return intact.GroupBy(place => place.Shard.DataShards).SelectMany(code => PoolListing.Assemble(code.Key, [.. code])).MaxBy(layout.MarginOf) is { } best
             && layout.MarginOf(best) >= 0
-            && await pool.Catalog.RelocateAsync(blob, (best with { Revision = before.Revision + 1 }).ToString(), [], cancellationToken);
+            && await pool.Catalog.RelocateAsync(blob, KeepOfflineShards(layout, before, best).ToString(), [], cancellationToken);
 
         async ValueTask<bool> IsIntactAsync(DiskId disk, Shard shard, CancellationToken token)
         {

@@ -68,5 +68,35 @@ public sealed class ShardRescueTests : PoolTest
         (await ListBlobsAsync()).ShouldBe(moved);
     }
 
+    [Theory]
+    [InlineData("1+2", 1)]
+    [InlineData("2+2", 2)]
+    public async Task A_rescue_from_drained_disks_keeps_the_offline_shards_on_record(string code, int drainedOnline)
+    {
+        var (grace, width) = (TimeSpan.FromHours(1), drainedOnline + 2);
+        await StartAsync("abcd"[..width], code, releaseDelay: grace);
+        await PutAsync("k");
+        await StartAsync("efgh"[..width], code, releaseDelay: grace);
+        foreach (var disk in Disks[..width])
+        {
+            await Pool.Admin.DrainAsync(disk.Id, Cancellation);
+        }
+
+        await SettleAsync();
+        Disks[drainedOnline..].ForEach(disk => SetOnline(disk, isOnline: false));
+        await Pool.Context.UpdateAsync(
+            map => map.With(entry => entry.State == DiskState.Active, entry => entry with { State = DiskState.Failed }), Cancellation);
+        await SettleAsync();
+        Clock.Advance(Outage);
+        await SettleAsync();
+        (await PlacementAsync("k")).Slots.ShouldContain(slot => slot.Disk == Disks[0].Id);
+
+        // The operator removes the disks that were called safe to remove, and the others return.
+        Disks[..width].ForEach(disk => SetOnline(disk, isOnline: false));
+        Disks[width..].ForEach(disk => SetOnline(disk, isOnline: true));
+
+        await ShouldReadAllAsync();
+    }
+
     private async Task<StoredBlob[]> ListBlobsAsync() => [.. (await Catalog.ListBlobsAsync(after: null, limit: 100, Cancellation)).Blobs];
 }
