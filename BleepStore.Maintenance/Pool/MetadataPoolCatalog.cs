@@ -21,6 +21,7 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
 {
     private const int ConcurrentLookups = 64;
     private const int MaxGenerationRows = 1000;
+    private const int GarbageRowsPerPage = 1000;
 
     public IIndexCatalog Index { get; } = new MetadataIndexCatalog(metadata, time);
 
@@ -129,6 +130,23 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
         return await metadata.FindBlobOwnerAsync(blob.Value, cancellationToken) is { } owner
             ? new CatalogEntry(IsOwned: true, await FindBlobAsync(owner, confirmMiss: metadata.IsShared, cancellationToken))
             : new CatalogEntry(IsOwned: false, Blob: null);
+    }
+
+    public async ValueTask<StoredBlob?> FindDeletedAsync(BlobId blob, CancellationToken cancellationToken)
+    {
+        ReadConsistency.IsLocal = false;
+        (long Sequence, int Ordinal)? after = null;
+        while (await metadata.ReadGarbageAsync(after, long.MaxValue, GarbageRowsPerPage, cancellationToken) is [.., var last] page)
+        {
+            if (page.FirstOrDefault(entry => entry.Segment is { Tier: null } segment && segment.BlobId == blob.Value) is { Segment: { } found })
+            {
+                return ContentWriter.ToBlob(found);
+            }
+
+            after = (last.Sequence, last.Ordinal);
+        }
+
+        return null;
     }
 
     [SuppressMessage("Reliability", "CA2000", Justification = "The semaphore never allocates a wait handle.")]

@@ -64,6 +64,9 @@ internal interface IPoolCatalog
 
     ValueTask<CatalogEntry> FindAsync(BlobId blob, CancellationToken cancellationToken);
 
+    /// <summary>Returns the last location of a deleted version's blob, or null if it was collected. Reads the garbage queue up to that blob.</summary>
+    ValueTask<StoredBlob?> FindDeletedAsync(BlobId blob, CancellationToken cancellationToken);
+
     /// <summary>
     /// Returns a thread-safe test for whether a blob is a part that is being garbage-collected. Such a blob counts as in use even after its
     /// shards have been deleted. The test caches the garbage queue, so use it for one scan only.

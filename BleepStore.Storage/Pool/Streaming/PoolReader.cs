@@ -5,7 +5,7 @@ namespace BleepStore.Storage.Pool.Streaming;
 
 /// <summary>
 /// Reads blobs. A blob can move to other disks after a request has looked up its locator (the record of where its shards are). If a read
-/// fails, the reader therefore looks up the locator again and continues at the new location.
+/// fails, the reader therefore looks up the locator again and continues at the new location, even if the object has since been deleted.
 /// </summary>
 internal sealed class PoolReader(PoolContext pool, DamageReports damage)
 {
@@ -20,6 +20,7 @@ internal sealed class PoolReader(PoolContext pool, DamageReports damage)
     private async ValueTask<(Stream? Content, StoredBlob Blob)> OpenCurrentAsync(StoredBlob blob, long offset, long length, CancellationToken cancellationToken)
     {
         var started = pool.Time.GetTimestamp();
+        var isDeleted = false;
         while (true)
         {
             IOException? failure = null;
@@ -35,7 +36,16 @@ internal sealed class PoolReader(PoolContext pool, DamageReports damage)
                 failure = e;
             }
 
-            if (await FindMovedAsync(blob, cancellationToken) is { } moved)
+            // A deleted blob no longer moves, so its last location is looked up only once.
+            var entry = isDeleted ? default : await pool.Catalog.FindAsync(blob.Id, cancellationToken);
+            var current = entry.Blob;
+            if (entry is { IsOwned: true, Blob: null })
+            {
+                isDeleted = true;
+                current = await pool.Catalog.FindDeletedAsync(blob.Id, cancellationToken);
+            }
+
+            if (current is { } moved && moved.Locator != blob.Locator)
             {
                 blob = moved;
             }
@@ -83,9 +93,6 @@ internal sealed class PoolReader(PoolContext pool, DamageReports damage)
             ? throw new StorageUnavailableException($"Blob {blob.Id} may be on a node that is offline: {string.Join(", ", layout.SilentNodes)}.")
             : content;
     }
-
-    private async ValueTask<StoredBlob?> FindMovedAsync(StoredBlob blob, CancellationToken cancellationToken)
-        => (await pool.Catalog.FindAsync(blob.Id, cancellationToken)).Blob is { } current && current.Locator != blob.Locator ? current : null;
 
     private sealed class ResumingStream(PoolReader reader, StoredBlob blob, Stream content, long position, long end) : ReadOnlyStream
     {

@@ -32,6 +32,25 @@ public sealed class MovedShardGraceTests : PoolTest
     }
 
     [Fact]
+    public async Task A_reader_finds_a_blob_that_has_moved_and_whose_object_was_then_deleted()
+    {
+        await StartAsync("abc", "2+1");
+        var before = await PutAsync("k");
+        await StartAsync("def", "2+1");
+        foreach (var disk in Disks[..3])
+        {
+            await Pool.Admin.DrainAsync(disk.Id, Cancellation);
+        }
+
+        await SettleAsync();
+        Disks[..3].ShouldAllBe(disk => disk.Shards.Count == 0);
+
+        await ExecuteAsync(Delete("k"));
+
+        await ShouldReadAsync(before);
+    }
+
+    [Fact]
     public async Task Rebalancing_keeps_the_old_copies_and_does_not_move_more_because_of_them()
     {
         await StartAsync("abc", "1+2", releaseDelay: Grace);

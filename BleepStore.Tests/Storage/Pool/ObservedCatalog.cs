@@ -45,6 +45,8 @@ internal sealed class ObservedCatalog(IPoolCatalog inner) : IPoolCatalog
         return await inner.UpdateMapAsync(expected, value, epoch, open, cancellationToken);
     }
 
+    public ValueTask<StoredBlob?> FindDeletedAsync(BlobId blob, CancellationToken cancellationToken) => inner.FindDeletedAsync(blob, cancellationToken);
+
     public ValueTask RunQueuedWritesAsync(CancellationToken cancellationToken) => inner.RunQueuedWritesAsync(cancellationToken);
 
     public ValueTask<bool> IsRebalancingPausedAsync(CancellationToken cancellationToken) => inner.IsRebalancingPausedAsync(cancellationToken);
