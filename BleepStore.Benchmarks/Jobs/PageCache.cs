@@ -11,11 +11,12 @@ internal static class PageCache
     /// <summary>Drops the large files under a directory. They must have been synced.</summary>
     public static void Drop(string directory)
     {
-        foreach (var file in new DirectoryInfo(directory).EnumerateFiles("*", SearchOption.AllDirectories))
+        // Check the size first, because opening one of the runtime's named pipes would block. A store may delete a file at any time.
+        var files = new DirectoryInfo(directory).EnumerateFiles("*", SearchOption.AllDirectories);
+        foreach (var file in files.Where(static file => file is { Exists: true, Length: >= MinFileBytes }))
         {
-            // A store may delete a file at any time.
             using var handle = LinuxCalls.Open(file.FullName, LinuxCalls.ReadOnly, out var error);
-            if (error == 0 && RandomAccess.GetLength(handle) >= MinFileBytes)
+            if (error == 0)
             {
                 LinuxCalls.DropCached(handle);
             }
