@@ -2,9 +2,11 @@ using System.Globalization;
 using System.IO.Compression;
 using System.Text;
 using System.Text.Json;
+using BleepStore.Provisioning.Store;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Wire.Protocol;
+using BleepStore.Storage;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Http;
 using BleepStore.Tests.Support.Servers;
@@ -32,6 +34,24 @@ public sealed class ConsoleArchiveTests
         await server.Log.WaitForAsync($"access_key=\"{ann.AccessKey}\" method=GET operation=GetObject bucket=\"files\" key=\"b\" status=200 error=- bytes_in=0 bytes_out=4");
         await server.Log.WaitForAsync("operation=GetObject bucket=\"files\" key=\"missing\" status=403");
         await TestTimeout.UntilAsync(() => server.Services.GetRequiredService<MemoryBudget>().ReservedBytes == 0);
+    }
+
+    [Fact]
+    public async Task A_large_file_that_cannot_be_opened_is_listed_as_skipped()
+    {
+        GatedStorage? storage = null;
+        await using var server = await TestServer.StartAsync(options => options.ConfigureServices = services
+            => services.AddSingleton<IObjectStorage>(provider => storage = new GatedStorage(provider.GetRequiredService<OpenedStore>().Storage)));
+        var ann = await PrepareAsync(server);
+        var large = new string('x', 100_000);
+        await new QueryClient(server).S3Async("PUT", "/files/a", large);
+        Unzip(await PostAsync(server, ann, Form("a")))["a"].ShouldBe(large);
+        storage.ShouldNotBeNull().Failure = new StorageUnavailableException("The disk is offline.");
+
+        var files = Unzip(await PostAsync(server, ann, Form("a")));
+
+        files.Keys.ShouldBe([Skipped]);
+        files[Skipped].ShouldStartWith("a: The storage backend is unavailable.");
     }
 
     [Theory]

@@ -222,8 +222,14 @@ internal sealed class ObjectReadHandler(
             return encryption is null ? head.WithEncryption(record.Encryption) : head.WithEncryption(encryption);
         }
 
-        var content = await reader.OpenAsync(new ObjectWithBody(record, request.InlineBody), range.Offset, range.Length, encryption?.Key, cancellationToken);
+        var found = new ObjectWithBody(record, request.InlineBody);
+        var content = range.Length > UnopenedContent.ExemptBytes && request.InlineBody is null
+            ? OpenLater(found, range, encryption)
+            : await reader.OpenAsync(found, range.Offset, range.Length, encryption?.Key, cancellationToken);
         var isInMemory = content is MemoryStream || content == Stream.Null;
         return S3Response.FromContent(status, content, range.Length, isInMemory ? HeldContent.None : HeldContent.Of(record)).WithEncryption(encryption);
     }
+
+    private UnopenedContent OpenLater(ObjectWithBody found, ByteRange range, ObjectEncryption? encryption)
+        => new(token => reader.OpenAsync(found, range.Offset, range.Length, encryption?.Key, token));
 }

@@ -1,3 +1,5 @@
+using BleepStore.S3.Content.Reading;
+
 namespace BleepStore.S3.Pipeline.Admission;
 
 /// <summary>The memory that a request needs.</summary>
@@ -19,7 +21,7 @@ internal sealed record BufferSizes(long WriteBytes, long ReadBytes)
     /// A transfer of up to this size reserves no memory. It uses about as much memory as its connection does, and the server already limits
     /// the number of connections.
     /// </summary>
-    public const long ExemptBytes = 64 << 10;
+    public const long ExemptBytes = UnopenedContent.ExemptBytes;
 
     /// <summary>The largest value of <see cref="ReadAheadBytes"/>.</summary>
     public const int MaxReadAheadBytes = 256 << 10;

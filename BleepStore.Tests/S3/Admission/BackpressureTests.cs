@@ -1,5 +1,7 @@
 using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Requests;
+using BleepStore.Storage;
+using BleepStore.Storage.Memory;
 using BleepStore.Tests.S3.BucketConfigurations;
 using BleepStore.Tests.Support.Http;
 using BleepStore.Tests.Support.Servers;
@@ -15,6 +17,7 @@ public sealed class BackpressureTests : IAsyncLifetime
 
     private readonly FakeTimeProvider _time = new();
     private readonly ThrottleCounts _counts = new();
+    private readonly GatedStorage _storage = new(new MemoryObjectStorage());
     private readonly MemoryBudget _budget;
     private S3TestHost _host = null!;
     private TestBucket _bucket = null!;
@@ -26,14 +29,14 @@ public sealed class BackpressureTests : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         var admission = new RequestAdmission(_budget, BufferSizes.Local with { WriteBytes = 16 << 20 }, _counts, _time);
-        _host = await S3TestHost.StartAsync(configure: services => services.AddSingleton(admission));
+        _host = await S3TestHost.StartAsync(configure: services => services.AddSingleton(admission).AddSingleton<IObjectStorage>(_storage));
         _bucket = await TestBucket.CreateAsync(_host);
     }
 
-    public ValueTask DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
-        GC.SuppressFinalize(this);
-        return _host.DisposeAsync();
+        await _host.DisposeAsync();
+        await _storage.DisposeAsync();
     }
 
     [Fact]
@@ -101,6 +104,35 @@ public sealed class BackpressureTests : IAsyncLifetime
         });
         (await response).ShouldRefuse(503, "SlowDown");
         _counts[ThrottleReason.Memory].ShouldBe(1);
+    }
+
+    [Fact]
+    public async Task A_download_opens_no_data_while_it_waits_for_memory()
+    {
+        (await _bucket.PutAsync("source", SmallBody)).Status.ShouldBe(200);
+        await TestTimeout.UntilAsync(() => _budget.ReservedBytes == 0);
+        var opens = 0;
+        _storage.Opening = _ => Task.FromResult(Interlocked.Increment(ref opens));
+        using var all = await _budget.ReserveAsync(new Tenant("other"), new MemoryDemand(long.MaxValue, 1, Share: 1), Token);
+
+        var waiting = _bucket.GetAsync("source");
+        await TestTimeout.UntilAsync(() => _budget.WaitingRequests == 1);
+
+        opens.ShouldBe(0);
+        all.ShouldNotBeNull().Dispose();
+        (await waiting).Body.ShouldBe(SmallBody);
+        opens.ShouldBe(1);
+    }
+
+    [Fact]
+    public async Task A_download_that_cannot_be_opened_receives_the_error_and_returns_its_memory()
+    {
+        (await _bucket.PutAsync("source", SmallBody)).Status.ShouldBe(200);
+        _storage.Failure = new StorageUnavailableException("The disk is offline.");
+
+        (await _bucket.GetAsync("source")).ShouldRefuse(503, "ServiceUnavailable");
+
+        await TestTimeout.UntilAsync(() => _budget.ReservedBytes == 0);
     }
 
     // The server sends 100 Continue when it starts to read the body, which is after it has reserved the memory.
