@@ -352,7 +352,7 @@ public sealed class LocalObjectStorage : IObjectStorage
             Storage._crashPoints.Hit(BlobCrashPoints.Renamed);
 
             // An eviction before the rename could not find the file.
-            if (Cached is { IsEvicted: true })
+            if (Cached?.MustDrop(File) == true)
             {
                 File.Forget();
             }

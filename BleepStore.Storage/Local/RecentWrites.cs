@@ -1,3 +1,5 @@
+using BleepStore.Storage.FileSystem;
+
 namespace BleepStore.Storage.Local;
 
 /// <summary>
@@ -22,11 +24,16 @@ internal sealed class RecentWrites(long maxBytes)
     public static RecentWrites Shared { get; } = new(Math.Min(MaxSharedBytes, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / MemoryShare));
 
     /// <summary>Makes room for a file that is about to be written.</summary>
-    /// <param name="length">The file's length, or null if unknown. Such a file does not stay cached.</param>
+    /// <param name="length">The file's length, or null if unknown. Such a file stays cached only if it turns out to be small.</param>
     /// <param name="forget">Starts to drop the finished file from the page cache. It must neither block nor throw.</param>
     public Entry Add(long? length, Action forget)
     {
-        if (length is not { } bytes || bytes > maxBytes)
+        if (length is not { } bytes)
+        {
+            return Entry.UnknownLength;
+        }
+
+        if (bytes > maxBytes)
         {
             return Entry.Uncached;
         }
@@ -68,10 +75,15 @@ internal sealed class RecentWrites(long maxBytes)
 
         public static Entry Uncached { get; } = new(bytes: 0, forget: null);
 
+        public static Entry UnknownLength { get; } = new(bytes: 0, forget: null);
+
         public long Bytes => bytes;
 
         /// <summary>True if the file must not stay cached. Until the file has its final name, only its writer can drop the pages.</summary>
         public bool IsEvicted => Volatile.Read(ref _forget) is null;
+
+        /// <summary>Returns true if the writer must drop the pages of its finished file.</summary>
+        public bool MustDrop(IStorageFile file) => this == UnknownLength ? file.Length > SmallBlobBytes : IsEvicted;
 
         public void Evict() => Interlocked.Exchange(ref _forget, value: null)?.Invoke();
     }

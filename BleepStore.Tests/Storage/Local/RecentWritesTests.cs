@@ -54,6 +54,15 @@ public sealed class RecentWritesTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_small_file_of_unknown_length_stays_cached()
+    {
+        var small = await _store.Storage.WriteAsync(_store.Address(), new TestSource(1 << 20), length: null, Token);
+
+        File.Exists(_store.FileOf(small)).ShouldBeTrue();
+        _store.FileSystem.Forgotten.ShouldBeEmpty();
+    }
+
+    [Fact]
     public async Task An_upload_that_newer_ones_overtake_drops_its_own_pages()
     {
         var source = new TestSource(Large)
