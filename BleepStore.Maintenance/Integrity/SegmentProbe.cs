@@ -6,6 +6,7 @@ using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
+using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool.Streaming;
 
 namespace BleepStore.Maintenance.Integrity;
@@ -75,6 +76,7 @@ internal sealed class SegmentProbe(ObjectReader reader, BandwidthLimiter throttl
         Segment segment, EncryptionRecord? encryption, long offset, long length, ContentDigests? digests, CheckRun run, CancellationToken cancellationToken)
     {
         ReadSeries.Current = _series;
+        UncachedReads.AreRequired = length == segment.Length;
         try
         {
             var key = await FindKeyAsync(encryption, run, cancellationToken);

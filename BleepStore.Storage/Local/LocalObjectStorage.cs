@@ -95,13 +95,26 @@ public sealed class LocalObjectStorage : IObjectStorage
         ArgumentOutOfRangeException.ThrowIfGreaterThan(length, blob.Length - offset);
         cancellationToken.ThrowIfCancellationRequested();
 #pragma warning disable CA2000 // The caller disposes.
-        return ValueTask.FromResult<Stream?>(Open(blob, offset, length));
+        return ValueTask.FromResult<Stream?>(Open(blob, offset, length, UncachedReads.AreRequired));
 #pragma warning restore CA2000
     }
 
     /// <summary>Opens a range on the calling thread, or returns null if the blob does not exist.</summary>
-    internal BlobReadStream? Open(StoredBlob blob, long offset, long length)
-        => blob.Locator.Length > 0 ? Packs.Open(blob, offset, length) : OpenFile(blob, offset, length);
+    /// <param name="isUncached">The caller's <see cref="UncachedReads.AreRequired"/>.</param>
+    internal BlobReadStream? Open(StoredBlob blob, long offset, long length, bool isUncached)
+    {
+        if (blob.Locator.Length > 0)
+        {
+            return Packs.Open(blob, offset, length);
+        }
+
+        if (isUncached)
+        {
+            Forget(blob.Id);
+        }
+
+        return OpenFile(blob, offset, length);
+    }
 
     /// <summary>Lists the blob files in one of the 256 directories, and counts the shared ones again.</summary>
     internal IEnumerable<StoredBlob> ListFiles(int directory)

@@ -18,6 +18,7 @@ internal sealed class DiskReadStream : ReadOnlyStream
     private readonly DamagedLinks _damagedLinks;
     private readonly long _end;
     private readonly byte[] _buffer;
+    private readonly bool _isUncached = UncachedReads.AreRequired;
     private BlobReadStream? _file;
     private Task _work = Task.CompletedTask;
     private BlobCorruptException? _corruption;
@@ -140,7 +141,7 @@ internal sealed class DiskReadStream : ReadOnlyStream
 
     private void Open() => Guard(() =>
     {
-        _file = _session.Storage.Open(_shard, _position, _end - _position);
+        _file = _session.Storage.Open(_shard, _position, _end - _position, _isUncached);
         if (_file is null)
         {
             _session.Files.RequireMounted();

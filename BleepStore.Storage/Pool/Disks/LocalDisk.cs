@@ -125,28 +125,8 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
 
     public async ValueTask<ShardState> VerifyAsync(Shard shard, CancellationToken cancellationToken)
     {
-        await WaitForLockAsync(shard.Id, cancellationToken);
-        var session = GetSession();
-        try
-        {
-            if (shard.Locator.Length > 0)
-            {
-                await CloseUnlinkedPackAsync(session, shard, cancellationToken);
-            }
-
-            await using var content = await DiskReadStream.OpenAsync(session, ToBlob(shard), 0, shard.Length, _damagedLinks, cancellationToken);
-            if (content is null)
-            {
-                return ShardState.Missing;
-            }
-
-            await content.SkipToEndAsync(cancellationToken);
-            return ShardState.Intact;
-        }
-        catch (BlobCorruptException)
-        {
-            return ShardState.Corrupt;
-        }
+        UncachedReads.AreRequired = true;
+        return await ReadToEndAsync(shard, cancellationToken);
     }
 
     public async ValueTask<bool> TryLinkAsync(Shard source, BlobId link, CancellationToken cancellationToken)
@@ -165,7 +145,7 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
         }
 
         // Verify the link, because a repair can replace the source at any time.
-        if (!isLinked || await VerifyAsync(source with { Id = link }, cancellationToken) != ShardState.Intact)
+        if (!isLinked || await ReadToEndAsync(source with { Id = link }, cancellationToken) != ShardState.Intact)
         {
             return false;
         }
@@ -317,6 +297,32 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
         }
 
         async Task CloseAsync() => await session.Storage.Packs.CloseAsync(unlinked);
+    }
+
+    private async ValueTask<ShardState> ReadToEndAsync(Shard shard, CancellationToken cancellationToken)
+    {
+        await WaitForLockAsync(shard.Id, cancellationToken);
+        var session = GetSession();
+        try
+        {
+            if (shard.Locator.Length > 0)
+            {
+                await CloseUnlinkedPackAsync(session, shard, cancellationToken);
+            }
+
+            await using var content = await DiskReadStream.OpenAsync(session, ToBlob(shard), 0, shard.Length, _damagedLinks, cancellationToken);
+            if (content is null)
+            {
+                return ShardState.Missing;
+            }
+
+            await content.SkipToEndAsync(cancellationToken);
+            return ShardState.Intact;
+        }
+        catch (BlobCorruptException)
+        {
+            return ShardState.Corrupt;
+        }
     }
 
     private DiskSession GetSession() => Session ?? throw new StorageUnavailableException($"Disk {Known.Path} is offline. {Status.Problem}");

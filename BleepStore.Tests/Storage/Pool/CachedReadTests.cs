@@ -83,6 +83,20 @@ public sealed class CachedReadTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_verification_drops_the_cached_pages_but_a_read_or_a_link_does_not()
+    {
+        Files.Forgotten.Clear();
+        await (await OpenPastBufferAsync()).DisposeAsync();
+        (await _rig["d"].TryLinkAsync(_shard, new BlobIdSource(node: 0, boot: 2).NextLink(_shard.Id), Token)).ShouldBeTrue();
+        Files.Forgotten.ShouldBeEmpty();
+
+        (await _rig["d"].VerifyAsync(_shard, Token)).ShouldBe(ShardState.Intact);
+
+        Files.Forgotten.ShouldBe([_shard.Id.ToString()]);
+        UncachedReads.AreRequired.ShouldBeFalse();
+    }
+
+    [Fact]
     public async Task A_cached_read_that_hangs_takes_the_disk_offline_and_stops_further_reads()
     {
         await using var hung = await OpenPastBufferAsync();
