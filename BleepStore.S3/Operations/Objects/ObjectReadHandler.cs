@@ -223,9 +223,11 @@ internal sealed class ObjectReadHandler(
         }
 
         var found = new ObjectWithBody(record, request.InlineBody);
+#pragma warning disable CA2000 // The response owns the content.
         var content = range.Length > UnopenedContent.ExemptBytes && request.InlineBody is null
             ? OpenLater(found, range, encryption)
             : await reader.OpenAsync(found, range.Offset, range.Length, encryption?.Key, cancellationToken);
+#pragma warning restore CA2000
         var isInMemory = content is MemoryStream || content == Stream.Null;
         return S3Response.FromContent(status, content, range.Length, isInMemory ? HeldContent.None : HeldContent.Of(record)).WithEncryption(encryption);
     }
