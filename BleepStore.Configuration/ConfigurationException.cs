@@ -10,4 +10,7 @@ internal sealed class ConfigurationException(ImmutableArray<string> lines) : Exc
 
     /// <summary>One line per error. Secrets are never included.</summary>
     public ImmutableArray<string> Lines { get; } = lines;
+
+    /// <summary>The environment variables that the file needs but that have no value. Empty unless they cause all of the errors.</summary>
+    public ImmutableArray<string> MissingVariables { get; init; } = [];
 }

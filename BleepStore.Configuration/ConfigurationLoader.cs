@@ -47,19 +47,31 @@ internal static class ConfigurationLoader
     public static List<string> FindUnknownKeys(
         IConfigurationRoot configuration,
         IReadOnlyDictionary<string, string> environment
+    ) => FindUnknownKeys(configuration, environment, out _);
+
+    /// <summary>Returns the unknown keys of a file that needs variables which are not set. Returns none if their values might make the keys known.</summary>
+    public static List<string> FindUnknownKeys(
+        string file,
+        IReadOnlyDictionary<string, string> environment,
+        IEnumerable<string> missingVariables
     )
     {
-        var settings = new SettingReader(configuration);
+        var variables = new Dictionary<string, string>(environment, StringComparer.Ordinal);
+        foreach (var name in missingVariables)
+        {
+            variables[name] = $"stand-in-for-the-value-of-the-variable-{name}";
+        }
+
         try
         {
-            _ = Read(settings, environment);
-            return [];
+            var configuration = new ConfigurationBuilder().Add(new YamlSource(file, variables)).Build();
+            using var disposable = configuration as IDisposable;
+            var unknown = FindUnknownKeys(configuration, variables, out var errors);
+            return unknown.Count == errors ? unknown : [];
         }
         catch (ConfigurationException)
         {
-            var others = settings.Errors.Count;
-            settings.RejectUnknown();
-            return [.. settings.Errors.Skip(others)];
+            return [];
         }
     }
 
@@ -93,6 +105,27 @@ internal static class ConfigurationLoader
                 Effective = settings.Effective,
             }
             : throw new ConfigurationException([.. settings.Errors]);
+    }
+
+    private static List<string> FindUnknownKeys(
+        IConfigurationRoot configuration,
+        IReadOnlyDictionary<string, string> environment,
+        out int allErrors
+    )
+    {
+        var settings = new SettingReader(configuration);
+        try
+        {
+            _ = Read(settings, environment);
+            allErrors = 0;
+            return [];
+        }
+        catch (ConfigurationException)
+        {
+            allErrors = settings.Errors.Count;
+            settings.RejectUnknown();
+            return [.. settings.Errors.Skip(allErrors)];
+        }
     }
 
     private static BleepStoreOptions ReadSources(

@@ -12,11 +12,12 @@ internal static class ConfigurationText
     public static int PipesRead { get; private set; }
 
     /// <summary>Detects the file's encoding and returns its text.</summary>
+    /// <param name="hasDigest">True to include the digest in <see cref="ConfigurationReads"/>.</param>
     /// <exception cref="ConfigurationException">The file is too large or cannot be decoded.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
-    public static string Read(string path)
+    public static string Read(string path, bool hasDigest = false)
     {
-        var content = ReadBytes(path);
+        var content = ReadBytes(path, hasDigest);
         var (encoding, bomLength) = Detect(content);
         try
         {
@@ -29,7 +30,7 @@ internal static class ConfigurationText
     }
 
     // Read in chunks, because the path may be a pipe with no known length.
-    private static ReadOnlySpan<byte> ReadBytes(string path)
+    private static ReadOnlySpan<byte> ReadBytes(string path, bool hasDigest)
     {
         using var file = File.OpenRead(path);
         PipesRead += file.CanSeek ? 0 : 1;
@@ -46,7 +47,9 @@ internal static class ConfigurationText
             }
         }
 
-        return content.GetBuffer().AsSpan(0, (int)content.Length);
+        var bytes = content.GetBuffer().AsSpan(0, (int)content.Length);
+        ConfigurationReads.Current?.Add(file, bytes, hasDigest);
+        return bytes;
     }
 
     // Without a BOM, infer the encoding from the zero bytes in the leading ASCII characters.

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using BleepStore.Cluster;
+using BleepStore.Configuration;
 using BleepStore.Provisioning.Restart;
 using BleepStore.Provisioning.Store;
 
@@ -10,7 +11,31 @@ internal sealed record RestartView(ServerRestartView[] Servers);
 
 /// <summary>A <see cref="RestartReport"/> in the admin API.</summary>
 /// <param name="Node">Null outside a cluster.</param>
-internal sealed record ServerRestartView(string? Node, string Result, RestartFailure[] Failures, string[] Warnings);
+internal sealed record ServerRestartView(string? Node, string Result, RestartFailure[] Failures, string[] Warnings)
+{
+    // The properties below are null in the response of release 0.4.
+
+    /// <inheritdoc cref="RestartReport.PendingSettings"/>
+    public string[] PendingSettings
+    {
+        get => field ?? [];
+        init;
+    }
+
+    /// <inheritdoc cref="RestartReport.Effects"/>
+    public string[] Effects
+    {
+        get => field ?? [];
+        init;
+    }
+
+    /// <inheritdoc cref="RestartReport.Files"/>
+    public FileVersion[] Files
+    {
+        get => field ?? [];
+        init;
+    }
+}
 
 /// <summary>The route that runs the restart check on this server, or on every node of its cluster. It changes nothing, so it is a GET.</summary>
 internal sealed class RestartRoutes(OpenedStore store, RestartMonitor? monitor = null) : IAdminRoutes
@@ -21,7 +46,12 @@ internal sealed class RestartRoutes(OpenedStore store, RestartMonitor? monitor =
         [new("GET", Path, async (_, token) => AdminResponse.Ok(new RestartView(await CheckAllAsync(token))))];
 
     private static ServerRestartView ViewOf(string? node, RestartReport report) =>
-        new(node, report.Result, report.Failures, report.Warnings);
+        new(node, report.Result, report.Failures, report.Warnings)
+        {
+            PendingSettings = report.PendingSettings,
+            Effects = report.Effects,
+            Files = report.Files,
+        };
 
     private static async Task<RestartReport> CheckPeerAsync(
         ClusterNode cluster,

@@ -38,7 +38,7 @@ internal static class ServeCommand
             var environment = new HostEnvironmentValues
             {
                 Variables = arguments.Environment,
-                Restart = RestartInputs.Of(arguments.File, arguments.Environment, arguments.Flags),
+                Restart = RestartInputs.Of(arguments.File, arguments.Environment, arguments.Flags, arguments.ReadyFile),
                 CrashPoints = ProcessCrashPoints.FromEnvironment(),
                 Terminal = Console.IsOutputRedirected || ConsoleLogging.RedirectedOutput is not null ? null : output,
             };

@@ -3,6 +3,7 @@ using BleepStore.Configuration;
 using BleepStore.Provisioning.Restart;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Provisioning.Store;
+using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.ServiceDefaults;
 
 namespace BleepStore.Api.Hosting;
@@ -22,11 +23,14 @@ internal static class RestartRegistration
             return;
         }
 
-        services.AddSingleton(
-            new RestartSubject(options, environment, store, inputs, next =>
-                Listeners.CheckRestart(next, options.Server)
-            )
-        );
+        services.AddSingleton(provider => new RestartSubject(
+            options,
+            environment,
+            store,
+            inputs,
+            provider.GetRequiredService<ServerDeclarations>(),
+            next => Listeners.CheckRestart(next, options.Server)
+        ));
         services.AddSingleton<RestartMonitor>();
 
         // Without the job, nothing would clear the result of a requested check.

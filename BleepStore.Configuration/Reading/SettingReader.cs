@@ -11,7 +11,11 @@ namespace BleepStore.Configuration.Reading;
 /// <param name="Value">The formatted value.</param>
 /// <param name="Origin">The value's source, or null for the default.</param>
 /// <param name="IsSecret">True when the value must not be shown.</param>
-internal sealed record EffectiveSetting(string Key, string Value, string? Origin, bool IsSecret);
+internal sealed record EffectiveSetting(string Key, string Value, string? Origin, bool IsSecret)
+{
+    /// <summary>The secret file that holds the value, or null.</summary>
+    public string? File { get; init; }
+}
 
 /// <summary>Reads typed values from the configuration and collects all errors. Keys that are set but never read are reported as unknown.</summary>
 internal sealed class SettingReader(IConfigurationRoot configuration)
@@ -19,7 +23,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     private const string FilesForbidden = "The server does not read files for a request; send the content instead.";
 
     private readonly HashSet<string> _known = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _fromFile = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _fromFile = new(StringComparer.Ordinal);
     private readonly List<string> _ignoredSections = [];
     private readonly List<string> _errors = [];
     private readonly List<EffectiveSetting> _effective = [];
@@ -77,7 +81,9 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
             Warn(key, warning);
         }
 
-        _effective.Add(new(key, type.Format(value), OriginOf(key), isSecret));
+        _effective.Add(
+            new(key, type.Format(value), OriginOf(key), isSecret) { File = _fromFile.GetValueOrDefault(key) }
+        );
         return value;
     }
 
@@ -120,7 +126,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
             );
         }
 
-        _fromFile.Add(key);
+        _fromFile[key] = path;
         return ReadSecretFile(fileKey, path);
     }
 
@@ -436,7 +442,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
 
     private string Describe(string key, bool isSecret)
     {
-        if (_fromFile.Contains(key))
+        if (_fromFile.ContainsKey(key))
         {
             return $"{key} (from the file named by {OriginOf(key)})";
         }
@@ -451,7 +457,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
 
     /// <summary>Returns the source of the effective value, or null for a default.</summary>
     public string? OriginOf(string key) =>
-        OriginOfPath(PathOf(_fromFile.Contains(key) ? key + SecretFile.Suffix : key));
+        OriginOfPath(PathOf(_fromFile.ContainsKey(key) ? key + SecretFile.Suffix : key));
 
     /// <summary>Returns the source of the value at one of the <see cref="Paths"/>.</summary>
     public string? OriginOfPath(string path)

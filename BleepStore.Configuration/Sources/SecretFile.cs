@@ -15,6 +15,7 @@ internal static class SecretFile
     {
         if (!File.Exists(path))
         {
+            ConfigurationReads.Current?.MissingSecrets.Add(path);
             return (
                 null,
                 Directory.Exists(path)

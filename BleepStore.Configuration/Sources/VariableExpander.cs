@@ -9,9 +9,11 @@ namespace BleepStore.Configuration.Sources;
 /// </summary>
 /// <param name="variables">Environment variables by name.</param>
 /// <param name="markEmpty">Returns the text for a variable that is empty without an explicit default, such as <c>${NAME:-}</c>.</param>
+/// <param name="onMissing">Receives the name of a variable whose lack of a value causes an error.</param>
 internal sealed class VariableExpander(
     IReadOnlyDictionary<string, string> variables,
-    Func<string, string>? markEmpty = null
+    Func<string, string>? markEmpty = null,
+    Action<string>? onMissing = null
 )
 {
     private const int MaxDepth = 8;
@@ -35,6 +37,7 @@ internal sealed class VariableExpander(
         {
             if (!variables.TryGetValue(leading, out var value))
             {
+                onMissing?.Invoke(leading);
                 return NotSet(leading);
             }
 
@@ -107,8 +110,10 @@ internal sealed class VariableExpander(
                 Append(name, value: null, result);
                 return null;
             case ['?', .. { Length: > 0 } message] when !isSet:
+                onMissing?.Invoke(name);
                 return $"the variable {name} is {(value is null ? "not set" : "empty")}: {message}";
             case [] or ['?'] when !isSet:
+                onMissing?.Invoke(name);
                 return value is null ? NotSet(name) : $"the variable {name} is empty.";
             default:
                 Append(name, value, result);

@@ -10,12 +10,19 @@ namespace BleepStore.Configuration.Sources;
 /// <summary>A YAML configuration source that tracks line numbers and expands environment variables in all values except policies.</summary>
 internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string> environment) : IConfigurationSource
 {
-    public IConfigurationProvider Build(IConfigurationBuilder builder) =>
-        new Provider(path, new VariableExpander(environment), new VariableExpander(environment, EmptyVariables.Mark));
+    public IConfigurationProvider Build(IConfigurationBuilder builder)
+    {
+        List<string> missing = [];
+        var placeholders = new VariableExpander(environment, onMissing: missing.Add);
+        return new Provider(path, placeholders, new VariableExpander(environment, EmptyVariables.Mark), missing);
+    }
 
-    private sealed class Provider(string path, VariableExpander placeholders, VariableExpander marking)
-        : ConfigurationProvider,
-            ISettingOrigin
+    private sealed class Provider(
+        string path,
+        VariableExpander placeholders,
+        VariableExpander marking,
+        List<string> missing
+    ) : ConfigurationProvider, ISettingOrigin
     {
         private const int MaxDocumentDepth = 16;
 
@@ -38,7 +45,7 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
         {
             try
             {
-                _text = new YamlDiagnostics(ConfigurationText.Read(path));
+                _text = new YamlDiagnostics(ConfigurationText.Read(path, hasDigest: true));
                 var stream = new YamlStream();
                 stream.Load(new StringReader(_text.ForParser));
                 var roots = stream
@@ -72,7 +79,11 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
 
             if (_errors.Count > 0)
             {
-                throw new ConfigurationException([.. _errors]);
+                throw new ConfigurationException([.. _errors])
+                {
+                    MissingVariables =
+                        missing.Count == _errors.Count ? [.. missing.Distinct(StringComparer.Ordinal)] : [],
+                };
             }
         }
 

@@ -3,7 +3,7 @@ namespace BleepStore.Metadata.Files;
 /// <summary>Creates and locks metadata directories, and opens files that only the current user can access.</summary>
 internal static class MetadataFiles
 {
-    private const string LockName = "lock";
+    public const string LockName = "lock";
 
     private const UnixFileMode OwnerOnlyFile = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const UnixFileMode OwnerOnlyDirectory = OwnerOnlyFile | UnixFileMode.UserExecute;

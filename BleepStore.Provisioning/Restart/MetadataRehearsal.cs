@@ -3,6 +3,7 @@ using BleepStore.Cluster;
 using BleepStore.Cluster.Coordination;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
+using BleepStore.Metadata;
 using BleepStore.Metadata.Etcd;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Provisioning.Store;
@@ -11,16 +12,20 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Provisioning.Restart;
 
 /// <summary>The step of a <see cref="RestartRehearsal"/> that finds out whether the configuration still leads to the running server's metadata.</summary>
-/// <param name="failures">Receives the failures that would not stop the server. The others are thrown.</param>
-/// <param name="unverified">Receives descriptions of what cannot be checked.</param>
 internal sealed class MetadataRehearsal(
     RestartSubject server,
     BleepStoreOptions options,
     HostEnvironmentValues environment,
-    List<RestartFailure> failures,
-    List<string> unverified
-)
+    RehearsalFindings findings
+) : IAsyncDisposable
 {
+    private IMetadataStore? _login;
+
+    /// <summary>The metadata for the later steps: a new connection to an external database, because the running server's password may be revoked.</summary>
+    public IMetadataStore Metadata => _login ?? server.Store.Metadata;
+
+    public ValueTask DisposeAsync() => _login?.DisposeAsync() ?? ValueTask.CompletedTask;
+
     /// <summary>Returns true if the next start would open the same metadata, so that the later steps can query it.</summary>
     public async Task<bool> RunAsync(CancellationToken cancellationToken)
     {
@@ -32,7 +37,7 @@ internal sealed class MetadataRehearsal(
 
         if (IdentityOf(options.Cluster) != IdentityOf(server.Options.Cluster))
         {
-            unverified.Add(
+            findings.Unverified.Add(
                 "The node's ID, address, secret or cluster.data_dir has changed. The restart check cannot tell whether the cluster accepts that."
             );
         }
@@ -55,7 +60,6 @@ internal sealed class MetadataRehearsal(
     private async Task<bool> CheckRaftAsync(ClusterSettings cluster, CancellationToken cancellationToken)
     {
         RaftCoordinator.RequireStartable(cluster);
-        FileOwners.RequireWritable(cluster.Directory);
         if (cluster.Etcd is { } external)
         {
             await using var connection = await EtcdRowStore.OpenAsync(external, environment.Time, cancellationToken);
@@ -83,16 +87,10 @@ internal sealed class MetadataRehearsal(
             );
             var cause =
                 $"{path} does not exist, so the server would not find this store. Check the mount and the 'data' setting.";
-            failures.Add(
+            findings.Failures.Add(
                 RestartStep.Metadata.Fail(cause, starts: storage.StoreId is null && !options.Server.IsReadOnly)
             );
             return false;
-        }
-
-        if (!options.Server.IsReadOnly)
-        {
-            FileOwners.RequireWritable(options.Metadata.Directory!);
-            FileOwners.RequireWritable(path);
         }
 
         return (
@@ -112,7 +110,7 @@ internal sealed class MetadataRehearsal(
             return Unverified($"The configuration selects another database, {options.Metadata.Location}");
         }
 
-        await using var fresh = await MetadataStoreFactory.OpenAsync(
+        var fresh = _login = await MetadataStoreFactory.OpenAsync(
             options.Metadata,
             environment,
             isReadOnly: true,
@@ -130,7 +128,9 @@ internal sealed class MetadataRehearsal(
 
     private bool Unverified(string change)
     {
-        unverified.Add($"{change}. The restart check has therefore verified only the configuration and the listeners.");
+        findings.Unverified.Add(
+            $"{change}. The restart check has therefore verified only the configuration and the listeners."
+        );
         return false;
     }
 }

@@ -13,7 +13,7 @@ internal sealed partial class RestartMonitor(RestartSubject server, JobRunner jo
 {
     public const string CheckName = "restart";
 
-    /// <summary>A check that takes longer counts as failed.</summary>
+    /// <summary>A check that takes longer is abandoned.</summary>
     public static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(40);
 
     // A passing check takes at most this fraction of the time, so that it stays cheap in a store with many identities or keys.
@@ -39,7 +39,7 @@ internal sealed partial class RestartMonitor(RestartSubject server, JobRunner jo
 
     public string? FindProblem() =>
         _report?.Failures is [var first, ..]
-            ? $"{Array.Find(RestartStep.All, step => step.Name == first.Step)!.Summary} Run 'bleepstore restart check' for the cause."
+            ? $"{RestartStep.Find(first.Step).Summary} Run 'bleepstore restart check' for the cause."
             : null;
 
     /// <summary>Runs a check that starts after this call.</summary>
@@ -77,17 +77,25 @@ internal sealed partial class RestartMonitor(RestartSubject server, JobRunner jo
 
     private async Task RunScheduledAsync(CancellationToken cancellationToken)
     {
+        // The metadata's own health check reports an outage, and a failure here would only outlast it. A reported failure is checked again in any
+        // case, because the running server's connections may stay broken after a new password has cured it.
+        if (_report?.Failures is [_, ..] || await IsMetadataAvailableAsync(cancellationToken))
+        {
+            _ = await RunAsync(needsConfirmation: true, cancellationToken);
+        }
+    }
+
+    private async Task<bool> IsMetadataAvailableAsync(CancellationToken cancellationToken)
+    {
         try
         {
             _ = await server.Store.Metadata.ListBackendsAsync(cancellationToken);
+            return true;
         }
         catch (Exception e) when (e is IOException or MetadataUnavailableException)
         {
-            // The metadata's own health check reports an outage. A failure here would only outlast it.
-            return;
+            return false;
         }
-
-        _ = await RunAsync(needsConfirmation: true, cancellationToken);
     }
 
     /// <summary>Runs a check, and publishes its result.</summary>
@@ -132,6 +140,12 @@ internal sealed partial class RestartMonitor(RestartSubject server, JobRunner jo
         {
             await limit.CancelAsync();
             var step = _rehearsal!.Step;
+            if (!_rehearsal.IsStepEssential)
+            {
+                // The plan of a large store is only slow, and startup does not wait for a backup folder.
+                return RestartReport.Without(RestartReport.Unverified, "The restart check has not finished in time.");
+            }
+
             var starts = step == RestartStep.KmsKeys || step == RestartStep.Tiers;
             var failure = step.Fail("The step has not finished in time. Check the mounts and the network.", starts);
             return new RestartReport(RestartReport.Fails, [failure], Warnings: [], _report?.Expiries ?? []);

@@ -1,49 +1,63 @@
 using System.Globalization;
 using BleepStore.Configuration;
-using BleepStore.Configuration.Sections;
 using BleepStore.Metadata;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Provisioning.Store;
+using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.KeyServices;
 using BleepStore.S3.KeyServices.Vault;
 using BleepStore.S3.Rules.Encryption;
-using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Provisioning.Restart;
 
 /// <summary>
-/// Repeats the decisions of one startup with startup's own code, but locks and writes nothing (ADR 57). It reads files and logs in again, and
-/// queries the running server's metadata.
+/// Repeats the decisions of one startup with startup's own code, but locks and writes nothing (ADR 57). One pass over fresh files and new logins
+/// yields the verdict, the pending settings and the declared changes.
 /// </summary>
 internal sealed class RestartRehearsal(RestartSubject server)
 {
     /// <summary>The same period as for certificates.</summary>
     private static readonly TimeSpan WarningPeriod = TimeSpan.FromDays(14);
 
-    private readonly List<RestartFailure> _failures = [];
-    private readonly List<string> _unverified = [];
-    private readonly List<string> _risks = [];
+    private readonly RehearsalFindings _findings = new();
     private readonly List<VaultTrial> _trials = [];
     private volatile RestartStep _step = RestartStep.Configuration;
+    private volatile bool _hasPassed;
+    private string[] _pending = [];
+    private RestartEffects _effects = RestartEffects.None;
 
     /// <summary>The step that is running.</summary>
     public RestartStep Step => _step;
 
-    private IMetadataStore Metadata => server.Store.Metadata;
+    /// <summary>True if the running step would keep the server from starting, or from serving its data, as long as it hangs.</summary>
+    public bool IsStepEssential => !_hasPassed && _step != RestartStep.Declarations;
+
+    private IMetadataStore Metadata { get; set; } = server.Store.Metadata;
 
     private bool IsLoginSkipped => _trials.Exists(trial => trial.IsSkipped);
 
     /// <summary>Runs the steps up to the first one that would stop the server. Throws only after cancellation.</summary>
     public async Task<RestartReport> RunAsync(CancellationToken cancellationToken)
     {
+        var configuration = new ConfigurationRehearsal(server, _findings);
         try
         {
-            await RunStepsAsync(cancellationToken);
+            if (configuration.Load() is { } options)
+            {
+                await RunStepsAsync(options, cancellationToken);
+            }
+        }
+        catch (MetadataUnavailableException e) when (Metadata != server.Store.Metadata)
+        {
+            // A cluster node lists its peers over the running server's connections, which a restart would replace.
+            _findings.Unverified.Add(
+                $"The database has accepted a new login, but a later query has failed. {e.Message}"
+            );
         }
         catch (Exception e) when (!cancellationToken.IsCancellationRequested)
         {
-            _failures.Add(_step.Fail(e.Message, starts: false));
+            _findings.Failures.Add(_step.Fail(e.Message, starts: false));
         }
         finally
         {
@@ -53,12 +67,18 @@ internal sealed class RestartRehearsal(RestartSubject server)
             }
         }
 
-        return CreateReport();
+        return CreateReport() with
+        {
+            PendingSettings = _pending,
+            Effects = _effects.Describe(server.Declarations),
+            Changes = [.. _effects.Changes.Take(RestartEffects.MaxListed)],
+            Files = configuration.Files,
+        };
     }
 
-    private async Task RunStepsAsync(CancellationToken cancellationToken)
+    private async Task RunStepsAsync(BleepStoreOptions options, CancellationToken cancellationToken)
     {
-        var options = server.Inputs.Load();
+        _pending = server.Pending.Find(options);
         var environment = (
             server.Environment with
             {
@@ -73,26 +93,36 @@ internal sealed class RestartRehearsal(RestartSubject server)
         _step = RestartStep.Listeners;
         server.CheckListeners(options.Server);
 
+        _step = RestartStep.Files;
+        var files = new FileRehearsal(server, options, _findings);
+        files.CheckRequired();
+
         _step = RestartStep.Metadata;
-        if (
-            !await new MetadataRehearsal(server, options, environment, _failures, _unverified).RunAsync(
-                cancellationToken
-            )
-        )
+        await using var database = new MetadataRehearsal(server, options, environment, _findings);
+        if (!await database.RunAsync(cancellationToken))
         {
             return;
         }
 
+        Metadata = database.Metadata;
         _step = RestartStep.Storage;
-        await new StoragePairing(options, Metadata, environment) { Cluster = server.Store.Cluster }.CheckAsync(
-            cancellationToken
-        );
+        var storage = new StorageRehearsal(server, options, environment, Metadata, _findings);
+        if (!await storage.CheckPrimaryAsync(cancellationToken))
+        {
+            return;
+        }
 
         _step = RestartStep.RootKey;
         var rootKey = await OpenRootKeyAsync(options, environment, cancellationToken);
 
         _step = RestartStep.Declarations;
-        await CheckDeclarationsAsync(server.Store with { RootKey = rootKey }, options, environment, cancellationToken);
+        if (!options.Server.IsReadOnly)
+        {
+            await new AuthSettingsValidator(Metadata, rootKey, options).ValidateAsync(cancellationToken);
+        }
+
+        var store = server.Store with { Metadata = Metadata, RootKey = rootKey };
+        _effects = await RestartEffects.PlanAsync(store, server.Options, options, environment, cancellationToken);
 
         // Startup does not wait for the remaining parts.
         _step = RestartStep.KmsKeys;
@@ -100,7 +130,13 @@ internal sealed class RestartRehearsal(RestartSubject server)
         await CheckKmsKeysAsync(options, cancellationToken);
 
         _step = RestartStep.Tiers;
-        await CheckTiersAsync(options, environment, cancellationToken);
+        await storage.CheckTiersAsync(cancellationToken);
+        if (_findings.Failures.Count == 0)
+        {
+            _hasPassed = true;
+            files.CheckOptional();
+            await new ServiceRehearsal(server, options, _findings).RunAsync(_pending, cancellationToken);
+        }
     }
 
     private void UseTrialLogins(VaultLogins configured)
@@ -131,23 +167,6 @@ internal sealed class RestartRehearsal(RestartSubject server)
         }
     }
 
-    private static async Task CheckDeclarationsAsync(
-        OpenedStore store,
-        BleepStoreOptions options,
-        HostEnvironmentValues environment,
-        CancellationToken cancellationToken
-    )
-    {
-        if (options.Server.IsReadOnly)
-        {
-            return;
-        }
-
-        await new AuthSettingsValidator(store.Metadata, store.RootKey, options).ValidateAsync(cancellationToken);
-        var seeding = await StoreSeeding.CreateAsync(store, options, environment, cancellationToken);
-        await seeding.CheckAsync(cancellationToken);
-    }
-
     // This is not a failure, because the key may have no objects, or may have been destroyed on purpose.
     private void WarnOfLostKmsKeys(BleepStoreOptions options)
     {
@@ -165,7 +184,7 @@ internal sealed class RestartRehearsal(RestartSubject server)
             )
             {
                 var change = next is null ? "is no longer in encryption.kms.keys" : "has other material now";
-                _risks.Add($"The {running} {change}. After a restart, its objects would be unreadable.");
+                _findings.Risks.Add($"The {running} {change}. After a restart, its objects would be unreadable.");
             }
         }
     }
@@ -187,42 +206,9 @@ internal sealed class RestartRehearsal(RestartSubject server)
                 if (!IsLoginSkipped)
                 {
                     // The next key would probably repeat the same cause after the same timeout.
-                    _failures.Add(_step.Fail($"{key}: {e.Message}", starts: true));
+                    _findings.Failures.Add(_step.Fail($"{key}: {e.Message}", starts: true));
                     return;
                 }
-            }
-        }
-    }
-
-    private async Task CheckTiersAsync(
-        BleepStoreOptions options,
-        HostEnvironmentValues environment,
-        CancellationToken cancellationToken
-    )
-    {
-        var used = (await Metadata.ListBackendsAsync(cancellationToken)).Select(StorageTier.NameIn).ToList();
-        var problems = await Task.WhenAll(
-            options.Tiers.Where(tier => used.Contains(tier.Definition.Name)).Select(FindProblemAsync)
-        );
-        _failures.AddRange(problems.OfType<string>().Select(problem => RestartStep.Tiers.Fail(problem, starts: true)));
-
-        async Task<string?> FindProblemAsync(TierOptions tier)
-        {
-            try
-            {
-                await using var location = await StorageFactory.PeekAsync(
-                    tier.Storage,
-                    Metadata.StoreId,
-                    environment,
-                    cancellationToken
-                );
-                return location.StoreId == Metadata.StoreId
-                    ? null
-                    : $"Tier {tier.Definition.Name}: {location.Name} does not hold this store's data. Check the mount, the bucket and the prefix.";
-            }
-            catch (Exception e) when (!cancellationToken.IsCancellationRequested)
-            {
-                return $"Tier {tier.Definition.Name}: {e.Message}";
             }
         }
     }
@@ -243,17 +229,16 @@ internal sealed class RestartRehearsal(RestartSubject server)
                     $"The Vault credential in {expiry.Setting} expires at {expiry.ExpiresAt.UtcDateTime:yyyy-MM-dd HH:mm} UTC. Replace it."
                 )
             );
-        var result =
-            _failures.Count > 0 ? RestartReport.Fails
-            : _unverified.Count > 0 || _trials.Exists(trial => trial.IsUnverified) ? RestartReport.Unverified
-            : RestartReport.Ok;
+        var isComplete = _findings.Unverified.Count == 0 && !_trials.Exists(trial => trial.IsUnverified);
+        var passed = isComplete ? RestartReport.Ok : RestartReport.Unverified;
+        var result = _findings.Failures.Count > 0 ? RestartReport.Fails : passed;
         string[] warnings =
         [
-            .. _risks,
+            .. _findings.Risks,
             .. expiring,
             .. _trials.Select(trial => trial.Warning).OfType<string>(),
-            .. _unverified,
+            .. _findings.Unverified,
         ];
-        return new RestartReport(result, [.. _failures], warnings, expiries);
+        return new RestartReport(result, [.. _findings.Failures], warnings, expiries);
     }
 }

@@ -1,5 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using BleepStore.Configuration;
+using BleepStore.Provisioning.Store.Declarations;
 
 namespace BleepStore.Provisioning.Restart;
 
@@ -22,6 +24,37 @@ internal sealed record RestartReport(
     /// <summary>A cluster node has not responded.</summary>
     public const string Unreachable = "unreachable";
 
+    // The properties below are null in the report of a node that runs release 0.4.
+
+    /// <summary>The keys of the settings that differ on disk from the running ones, and that only a restart applies. Never their values.</summary>
+    public string[] PendingSettings
+    {
+        get => field ?? [];
+        init;
+    }
+
+    /// <summary>Sentences about what a restart would do to the declared things, and about access that outlives its declaration.</summary>
+    public string[] Effects
+    {
+        get => field ?? [];
+        init;
+    }
+
+    /// <summary>The configuration file that the check has read, and then the newest of the files that it names.</summary>
+    public FileVersion[] Files
+    {
+        get => field ?? [];
+        init;
+    }
+
+    /// <summary>The first changes behind <see cref="Effects"/>. They are not sent to other nodes.</summary>
+    [JsonIgnore]
+    public DeclaredChange[] Changes
+    {
+        get => field ?? [];
+        init;
+    }
+
     public static RestartReport Without(string result, string reason) =>
         new(result, Failures: [], [reason], Expiries: []);
 
@@ -36,46 +69,20 @@ internal sealed record RestartReport(
 /// <param name="Step">The <see cref="RestartStep.Name"/>.</param>
 /// <param name="Message">The cause, which can contain paths and addresses but no secrets.</param>
 /// <param name="Starts">True if the server would start nevertheless, but without some or all of its data.</param>
-internal sealed record RestartFailure(string Step, string Message, bool Starts);
+internal sealed record RestartFailure(string Step, string Message, bool Starts)
+{
+    /// <summary>One sentence with the next action, which names a command or a page of the manual.</summary>
+    public string Action
+    {
+        // Release 0.4 sends none.
+        get => field ?? RestartStep.Find(Step).Action;
+        init;
+    }
+}
 
 /// <summary>The end of a Vault token or secret ID.</summary>
 /// <param name="Setting">The configuration key of its file.</param>
 internal sealed record CredentialExpiry(string Setting, DateTimeOffset ExpiresAt);
-
-/// <summary>A part of startup that the restart check repeats.</summary>
-/// <param name="Name">The name in reports and in metric labels.</param>
-/// <param name="Summary">Describes a failure without its cause.</param>
-internal sealed record RestartStep(string Name, string Summary)
-{
-    public static readonly RestartStep Configuration = Of("configuration", "load the configuration");
-    public static readonly RestartStep Listeners = Of("listeners", "open the ports or load the TLS files");
-    public static readonly RestartStep Metadata = Of("metadata", "open the metadata");
-    public static readonly RestartStep Storage = Of("storage", "open the storage");
-    public static readonly RestartStep RootKey = Of("root_key", "load the root key");
-    public static readonly RestartStep Declarations = Of(
-        "declarations",
-        "apply the configured credentials, users or buckets"
-    );
-    public static readonly RestartStep KmsKeys = Of("kms_keys", "unwrap an SSE-KMS key");
-    public static readonly RestartStep Tiers = Of("tiers", "open a tier that holds data");
-
-    public static readonly RestartStep[] All =
-    [
-        Configuration,
-        Listeners,
-        Metadata,
-        Storage,
-        RootKey,
-        Declarations,
-        KmsKeys,
-        Tiers,
-    ];
-
-    public RestartFailure Fail(string cause, bool starts) =>
-        new(Name, $"{Summary} {string.Join(' ', cause.Split('\n', StringSplitOptions.TrimEntries))}", starts);
-
-    private static RestartStep Of(string name, string action) => new(name, $"A restart would fail to {action}.");
-}
 
 /// <summary>The format in which cluster nodes exchange their reports.</summary>
 [JsonSourceGenerationOptions(

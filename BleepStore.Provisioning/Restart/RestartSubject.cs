@@ -2,6 +2,7 @@ using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Provisioning.Store;
+using BleepStore.Provisioning.Store.Declarations;
 
 namespace BleepStore.Provisioning.Restart;
 
@@ -13,9 +14,13 @@ internal sealed record RestartSubject(
     HostEnvironmentValues Environment,
     OpenedStore Store,
     RestartInputs Inputs,
+    ServerDeclarations Declarations,
     Action<ServerOptions> CheckListeners
 )
 {
     /// <summary>The Vault secret IDs with which a check must not log in again.</summary>
     public HashSet<string> LimitedSecrets { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Compares another configuration with the one that this server runs.</summary>
+    public PendingSettings Pending { get; } = new(Options, Store);
 }

@@ -85,10 +85,6 @@ internal sealed class StoragePairing(
             () => StorageFactory.PeekAsync(options.Storage, metadata.StoreId, environment, cancellationToken),
             cancellationToken
         );
-        if (access == DiskAccess.Serve && options.Storage.Directory is { } directory)
-        {
-            FileOwners.RequireWritable(directory);
-        }
     }
 
     /// <summary>

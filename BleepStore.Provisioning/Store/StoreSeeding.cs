@@ -41,15 +41,6 @@ internal sealed partial class StoreSeeding(DeclarationScope scope, uint boot, Ho
     public async Task<bool> IsReplacedAsync(CancellationToken cancellationToken) =>
         await _rollout.FindNewerServerAsync(claims: false, cancellationToken) is not null;
 
-    /// <summary>Throws what <see cref="SeedAsync"/> would throw for a declaration that does not fit the store. Changes nothing.</summary>
-    public async Task CheckAsync(CancellationToken cancellationToken)
-    {
-        if (await PreviewAsync(cancellationToken) is { Errors.Count: > 0 } plan)
-        {
-            throw new ConfigurationException([.. plan.Errors]);
-        }
-    }
-
     /// <summary>Returns the plan that a restart would execute, or null if a restart would defer it.</summary>
     public async Task<DeclarationPlan?> PreviewAsync(CancellationToken cancellationToken) =>
         await IsReplacedAsync(cancellationToken)

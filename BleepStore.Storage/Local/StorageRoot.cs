@@ -12,10 +12,10 @@ public sealed class StorageRoot : IDisposable
     internal const string IdentityFile = "store.json";
     internal const string NextIdentityFile = "store.json.next";
     internal const string LockFileName = "store.lock";
+    internal const string TemporaryDirectory = ".tmp";
+    internal const string MultipartDirectory = ".multipart";
+    internal const string PackDirectory = "packs";
 
-    private const string TemporaryDirectory = ".tmp";
-    private const string MultipartDirectory = ".multipart";
-    private const string PackDirectory = "packs";
     private const int IdentityMaximumBytes = 4096;
 
     private readonly IDisposable _lock;

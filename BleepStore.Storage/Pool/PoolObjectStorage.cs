@@ -1,3 +1,4 @@
+using BleepStore.Storage.Pool.Coding;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Layout;
 using BleepStore.Storage.Pool.Repair;
@@ -131,13 +132,25 @@ internal sealed class PoolObjectStorage : IObjectStorage
                 return map;
             }
 
-            var configured = map with { Code = code.ToString(), IsCodePending = false };
-            return disks.Nodes is [""] && new PoolLayout(configured, disks.Disks, disks.Nodes).Code != code
-                    ? throw new PoolChangeException(
-                        $"storage.code {code} needs {code.Width} disks, but only {map.Disks.Count(entry => entry.IsMember)} are in use."
-                    )
-                : isNew ? configured
-                : map;
+            RequireCodeFits(map, disks, code);
+            return isNew ? map with { Code = code.ToString(), IsCodePending = false } : map;
+        }
+    }
+
+    /// <summary>Rejects a newly configured code for which a node outside a cluster has too few disks.</summary>
+    /// <exception cref="PoolChangeException">The disks cannot hold the code.</exception>
+    public static void RequireCodeFits(PoolMap map, IDiskSet disks, ErasureCode code)
+    {
+        var configured = map with { Code = code.ToString(), IsCodePending = false };
+        if (
+            map.Code != configured.Code
+            && disks.Nodes is [""]
+            && new PoolLayout(configured, disks.Disks, disks.Nodes).Code != code
+        )
+        {
+            throw new PoolChangeException(
+                $"storage.code {code} needs {code.Width} disks, but only {map.Disks.Count(entry => entry.IsMember)} are in use."
+            );
         }
     }
 

@@ -112,10 +112,17 @@ internal sealed partial class RestartWarnings(
             return null;
         }
 
+        var unknown =
+            $"A restart may undo this change, because the {declared} is declared in {sources[declared]}. Check with 'bleepstore status'.";
         try
         {
             using var limit = new CancellationTokenSource(Timeout, time);
             var effects = await preview.GetAsync(mayBeCached: true, limit.Token);
+            if (!effects.IsKnown)
+            {
+                return unknown;
+            }
+
             var undone = effects
                 .Changes.Where(change => watched.Subjects.ContainsKey(Subjects.EntryOf(change.Subject)))
                 .ToList();
@@ -123,12 +130,12 @@ internal sealed partial class RestartWarnings(
                 undone.Count > MaxDescribed ? $" 'bleepstore status' lists {undone.Count - MaxDescribed} more." : "";
             return undone.Count == 0
                 ? null
-                : $"{string.Join(' ', undone.Take(MaxDescribed).Select(preview.Describe))}{more} To keep your change, make it in the configuration too.";
+                : $"{string.Join(' ', undone.Take(MaxDescribed).Select(declarations.Describe))}{more} To keep your change, make it in the configuration too.";
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             // The change is committed, so the response must not fail.
-            return $"A restart may undo this change, because the {declared} is declared in {sources[declared]}. Check with 'bleepstore status'.";
+            return unknown;
         }
     }
 

@@ -20,7 +20,6 @@ internal sealed class ServerDeclarations(
 
     private const string OutsideFile = "the server's environment or flags";
 
-    private readonly Lock _lock = new();
     private volatile Snapshot _current = new(
         started,
         DeclarationFile.FindHash(started.ConfigurationFile),
@@ -31,23 +30,74 @@ internal sealed class ServerDeclarations(
 
     public bool HasEntries => _current.Sources.Count > 0;
 
-    /// <summary>Reads the configuration again if its file has changed. While the file is missing or invalid, the last valid one counts.</summary>
-    /// <param name="isForced">True to read it in any case, because the files that it names may have changed.</param>
+    /// <summary>The options with which the server has started.</summary>
+    public BleepStoreOptions Started => started;
+
+    private RestartInputs? Inputs => started.IsFromPipe ? null : inputs;
+
+    /// <summary>Loads the configuration and every file that it names, as the next start would. Every prediction of a restart begins here.</summary>
+    /// <exception cref="ConfigurationException">The configuration is invalid.</exception>
+    public BleepStoreOptions Load()
+    {
+        if (Inputs is null)
+        {
+            return started;
+        }
+
+        var hash = DeclarationFile.FindHash(started.ConfigurationFile);
+        try
+        {
+            var options = Inputs.Load();
+            _current = new Snapshot(options, hash, SourcesOf(options, root.Id));
+            return options;
+        }
+        catch (ConfigurationException)
+        {
+            _current = _current with { Options = null, Hash = hash };
+            throw;
+        }
+    }
+
+    /// <summary>Loads the configuration if its file has changed, and returns the result of the latest load.</summary>
+    /// <param name="isForced">True to load it in any case, because the files that it names may have changed.</param>
     public Snapshot Refresh(bool isForced = false)
     {
-        lock (_lock)
+        try
         {
             if (
-                inputs is not null
-                && DeclarationFile.FindHash(started.ConfigurationFile) is { } hash
-                && (isForced || hash != _current.Hash)
+                Inputs is not null
+                && (isForced || DeclarationFile.FindHash(started.ConfigurationFile) != _current.Hash)
             )
             {
-                _current = Read(inputs.Load, hash);
+                _ = Load();
             }
-
-            return _current;
         }
+        catch (ConfigurationException)
+        {
+            // The restart check reports an invalid configuration.
+        }
+
+        return _current;
+    }
+
+    /// <summary>Describes a change that a restart would make, in a sentence that names the file.</summary>
+    public string Describe(DeclaredChange change)
+    {
+        var reason = FindSource(change.Subject) is { } source
+            ? $"as declared in {source}"
+            : "which the server's configuration does not have";
+        if (change.Subject == Subjects.Key(started.Auth.AccessKey))
+        {
+            reason = "as set in auth.access_key and auth.secret_key";
+        }
+
+        var risk = change switch
+        {
+            { WidensAccess: true } => " This would restore any access that was revoked there.",
+            { DeletesData: true } => " This can delete data.",
+            _ => "",
+        };
+        return $"A restart would {change.Action} {change.Summarize()}, {reason}.{risk}";
     }
 
     /// <summary>Returns where the server's configuration declares a subject, or null.</summary>
@@ -126,34 +176,8 @@ internal sealed class ServerDeclarations(
         return parts.Select((_, last) => string.Join('.', parts, 0, last + 1));
     }
 
-    private Snapshot Read(Func<BleepStoreOptions> reload, string hash)
-    {
-        try
-        {
-            var loaded = reload();
-            var options = started with
-            {
-                Auth = started.Auth with { Users = loaded.Auth.Users },
-                Server = started.Server with
-                {
-                    Buckets = loaded.Server.Buckets,
-                    DeclaredBuckets = loaded.Server.DeclaredBuckets,
-                },
-                Declaration = loaded.Declaration,
-                Queue = loaded.Queue,
-                Tiers = loaded.Tiers,
-                Effective = loaded.Effective,
-            };
-            return new Snapshot(options, hash, SourcesOf(options, root.Id));
-        }
-        catch (ConfigurationException)
-        {
-            // The restart check reports an invalid file.
-            return _current with { Hash = hash };
-        }
-    }
-
     /// <summary>The declarations at one time.</summary>
-    /// <param name="Sources">Where each subject is declared.</param>
-    internal sealed record Snapshot(BleepStoreOptions Options, string? Hash, Dictionary<string, string> Sources);
+    /// <param name="Options">Null if the configuration is invalid.</param>
+    /// <param name="Sources">Where each subject is declared in the last valid configuration.</param>
+    internal sealed record Snapshot(BleepStoreOptions? Options, string? Hash, Dictionary<string, string> Sources);
 }

@@ -78,9 +78,7 @@ public sealed class DeclaredRestartTests : IAsyncDisposable
         _site.Write("bleepstore.yaml", "server: {buckets: [site]}");
         (await _site.ReadStatusAsync())["warnings"]!.ToString().ShouldContain("A restart would remove user ann");
         _site.Write("bleepstore.yaml", "server: {bukets: [site]}");
-        (await _site.ReadStatusAsync())["warnings"]!
-            .ToString()
-            .ShouldContain("A restart would remove user ann", Case.Sensitive, "The last valid file counts.");
+        (await _site.ReadStatusAsync())["restart_changes"].ShouldBeNull("A restart that fails changes nothing.");
     }
 
     [Fact]

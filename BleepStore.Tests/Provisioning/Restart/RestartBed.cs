@@ -105,6 +105,23 @@ internal sealed class RestartBed : IAsyncDisposable
         report.ToJson().ShouldNotContain(Secret);
     }
 
+    /// <summary>Runs the check, which must say what it cannot know and announce no change, and then restarts the server.</summary>
+    public async Task ShouldBeUnverifiedAsync(string reason)
+    {
+        var report = await CheckAsync();
+
+        report.Result.ShouldBe(RestartReport.Unverified, report.ToJson());
+        report.Warnings.ShouldHaveSingleItem().ShouldContain(reason);
+        report.Effects.ShouldBeEmpty();
+        await RestartAsync();
+    }
+
+    public async Task RestartAsync()
+    {
+        await StopAsync();
+        await OpenAsync();
+    }
+
     /// <summary>Returns whether the server can return the object of <see cref="PutAsync"/>.</summary>
     public async Task<bool> CanReadAsync() =>
         await Record.ExceptionAsync(async () =>

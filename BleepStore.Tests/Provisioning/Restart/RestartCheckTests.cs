@@ -53,7 +53,9 @@ public sealed class RestartCheckTests : IAsyncDisposable
         File.Move(_bed.PathOf("moved.key"), _bed.PathOf("data", "root.key"));
         await _bed.Server.RunJobAsync("restart_check");
         monitor.FindProblem().ShouldBeNull();
-        (await RunAsync("restart check")).ShouldBe((0, "A restart would succeed."));
+        var (code, text) = await RunAsync("restart check");
+        code.ShouldBe(0, text);
+        text.ShouldStartWith("A restart would succeed.");
     }
 
     [Fact]
@@ -143,10 +145,16 @@ public sealed class RestartCheckTests : IAsyncDisposable
         output.ShouldContain("n1: A restart would succeed.");
         output.ShouldContain("n2: Warning: The node has no restart check.");
 
-        edited!.Set("cluster.secret", "a-mistyped-secret-of-this-test-cluster-0123");
+        edited!.Set("server.domains", "s3.example.com");
+        (await first.RunSuccessfullyAsync("restart", "check")).ShouldContain(
+            "n1: A restart would apply: server.domains"
+        );
+
+        edited.Set("cluster.secret", "a-mistyped-secret-of-this-test-cluster-0123");
         (var exitCode, output) = await first.RunAsync("restart", "check");
         exitCode.ShouldBe(1, output);
         output.ShouldContain("n1: A restart would fail to load the root key.");
+        output.ShouldContain("n1: Next: Restore the key file, the cluster secret");
 
         edited.Set("cluster.secret", InProcessCluster.Secret);
         await older.StopAsync();

@@ -2,10 +2,13 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Amazon.S3;
+using BleepStore.Provisioning.Restart;
+using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.Tests.EndToEnd.Clients;
 using BleepStore.Tests.Metadata.Servers;
 using BleepStore.Tests.Provisioning.RootKeys;
 using BleepStore.Tests.Support.Servers;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Provisioning.Restart;
 
@@ -19,6 +22,29 @@ public sealed class RestartOracleTests : IAsyncDisposable
         ["a deleted configuration file"] = ("configuration", bed => File.Delete(bed.ConfigFile)),
         ["a deleted secret file"] = ("configuration", bed => File.Delete(bed.PathOf("secret"))),
         ["a TLS key of another certificate"] = ("listeners", UseMismatchedTls),
+        ["a deleted policy file"] = ("configuration", bed => DeclarePolicy(bed, bed.PathOf("none.json"))),
+        ["an invalid policy file"] = ("configuration", bed => DeclarePolicy(bed, bed.Write("policy.json", "{}"))),
+        ["a CA file without certificates"] = ("configuration", UseEmptyCaFile),
+        ["a misspelled key beside a new variable"] = ("configuration", bed =>
+        {
+            bed.Edit("server.admin_token", "${NEW_TOKEN}");
+            bed.Edit("server.regoin", "eu-west-1");
+        }),
+        ["an unusable metadata lock"] = ("files", bed => ReplaceWithDirectory(bed.PathOf("data", "lock"))),
+        ["an unusable storage lock"] = ("files", bed =>
+            ReplaceWithDirectory(bed.PathOf("data", "objects", "store.lock"))
+        ),
+        ["an unusable store.json.next"] = ("files", bed =>
+            ReplaceWithDirectory(bed.PathOf("data", "objects", "store.json.next"))
+        ),
+        ["a file in place of the temporary directory"] = ("files", bed =>
+        {
+            Directory.Move(bed.PathOf("data", "objects", ".tmp"), bed.PathOf("moved"));
+            bed.Write("data/objects/.tmp", "");
+        }),
+        ["a file in place of a new disk"] = ("files", bed =>
+            bed.Edit("storage.disks", $"{bed.PathOf("data", "objects")},{bed.PathOf("secret")}")
+        ),
         ["a deleted database"] = ("metadata", bed =>
             File.Move(bed.PathOf("data", "metadata.db"), bed.PathOf("moved.db"))
         ),
@@ -93,6 +119,109 @@ public sealed class RestartOracleTests : IAsyncDisposable
         }
 
         await _bed.ShouldPredictAsync(step);
+    }
+
+    [Theory]
+    [InlineData("2+1", null)]
+    [InlineData("1+1", null)]
+    [InlineData("3+2", "storage")]
+    public async Task Predicts_a_restart_with_disks_that_were_not_added_and_the_code(string code, string? step)
+    {
+        UseDisks(_bed);
+        await StartAsync();
+
+        _bed.Edit("storage.disks.3", Directory.CreateDirectory(_bed.PathOf("disk3")).FullName);
+        _bed.Edit("storage.disks.4", Directory.CreateDirectory(_bed.PathOf("disk4")).FullName);
+        _bed.Edit("storage.code", code);
+
+        await _bed.ShouldPredictAsync(step);
+    }
+
+    [Fact]
+    public async Task A_conversion_to_a_pool_is_unverified()
+    {
+        await StartAsync();
+
+        _bed.Edit(
+            "storage.disks",
+            $"{_bed.PathOf("data", "objects")},{Directory.CreateDirectory(_bed.PathOf("disk")).FullName}"
+        );
+
+        await _bed.ShouldBeUnverifiedAsync("converts the storage to a disk pool");
+    }
+
+    [Theory]
+    [InlineData("${NEW_TOKEN}")]
+    [InlineData("$NEW_TOKEN")]
+    [InlineData("${NEW_TOKEN:?set it}")]
+    public async Task A_variable_of_the_next_environment_is_unverified(string placeholder)
+    {
+        await StartAsync();
+
+        _bed.Edit("server.admin_token", placeholder);
+        _bed.Configure = options => options.Variables["NEW_TOKEN"] = "the-next-admin-token";
+
+        await _bed.ShouldBeUnverifiedAsync("has no value for NEW_TOKEN");
+    }
+
+    [Fact]
+    public async Task A_credential_that_systemd_provides_at_the_next_start_is_unverified()
+    {
+        var directory = Directory.CreateDirectory(_bed.PathOf("credentials")).FullName;
+        _bed.Configure = options => options.Variables["CREDENTIALS_DIRECTORY"] = directory;
+        await StartAsync();
+
+        _bed.Edit("auth.secret_key_file", "$CREDENTIALS_DIRECTORY/root");
+        _bed.Configure += _ => _bed.Write("credentials/root", RestartBed.Secret);
+
+        await _bed.ShouldBeUnverifiedAsync("a secret is not mounted");
+    }
+
+    [Fact]
+    public async Task Predicts_the_changes_of_a_restart_after_only_a_named_file_has_changed()
+    {
+        const string Policy =
+            """{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"s3:GetObject","Resource":"*"}]}""";
+        DeclarePolicy(_bed, _bed.Write("policy.json", Policy));
+        await StartAsync();
+
+        _bed.Write("policy.json", Policy.Replace("GetObject", "PutObject", StringComparison.Ordinal));
+
+        (await _bed.CheckAsync())
+            .Effects.ShouldHaveSingleItem()
+            .ShouldStartWith("A restart would update policy read: document");
+        var preview = await _bed
+            .Server.Services.GetRequiredService<RestartPreview>()
+            .GetAsync(mayBeCached: false, Token);
+        preview.Changes.ShouldHaveSingleItem().Subject.ShouldBe("policy read");
+        await _bed.ShouldPredictAsync(step: null);
+        await _bed.Server.Log.WaitForAsync("Applied the configuration: updated policy read: document");
+    }
+
+    [Fact]
+    public async Task Predicts_that_a_restart_cures_a_revoked_database_login()
+    {
+        await using var postgres = await PostgresServer.StartAsync(isDurable: false, Token);
+        await postgres.QueryAsync("CREATE ROLE old LOGIN SUPERUSER");
+        _bed.Settings["metadata.engine"] = "postgres";
+        _bed.Settings["metadata.postgres.connection_string"] = postgres.ConnectionString.Replace(
+            "=bleep",
+            "=old",
+            StringComparison.Ordinal
+        );
+        await StartAsync();
+
+        _bed.Edit("metadata.postgres.connection_string", postgres.ConnectionString);
+        await postgres.QueryAsync("ALTER ROLE old NOLOGIN");
+        await postgres.QueryAsync(
+            "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE usename = 'old'"
+        );
+
+        var report = await _bed.CheckAsync();
+        report.Result.ShouldBe(RestartReport.Ok, report.ToJson());
+        report.PendingSettings.ShouldBe(["metadata.postgres.connection_string"]);
+        await _bed.RestartAsync();
+        (await _bed.CanReadAsync()).ShouldBeTrue();
     }
 
     [Theory]
@@ -208,6 +337,26 @@ public sealed class RestartOracleTests : IAsyncDisposable
 
         await _bed.ShouldPredictAsync("kms_keys");
         (await _bed.CanReadAsync()).ShouldBeFalse();
+    }
+
+    private static void DeclarePolicy(RestartBed bed, string file)
+    {
+        bed.Edit("auth.policies.0.name", "read");
+        bed.Edit("auth.policies.0.document", file);
+    }
+
+    private static void UseEmptyCaFile(RestartBed bed)
+    {
+        bed.Edit("queue.targets.0.name", "events");
+        bed.Edit("queue.targets.0.type", "redis");
+        bed.Edit("queue.targets.0.url", "rediss://127.0.0.1:1");
+        bed.Edit("queue.targets.0.ca_file", bed.Write("ca.pem", "empty"));
+    }
+
+    private static void ReplaceWithDirectory(string path)
+    {
+        File.Move(path, path + ".moved");
+        Directory.CreateDirectory(path);
     }
 
     private static void UseTls(RestartBed bed)

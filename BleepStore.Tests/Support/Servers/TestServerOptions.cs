@@ -52,6 +52,9 @@ public sealed class TestServerOptions
     /// <summary>True to give the server the restart check, which loads these options and their files again.</summary>
     internal bool HasRestartCheck { get; set; }
 
+    /// <summary>The ready file that the restart check expects the next start to write.</summary>
+    internal string? ReadyFile { get; set; }
+
     internal TestLog Log { get; set; } = new();
 
     internal string AccessKey => _settings.GetValueOrDefault("auth.access_key", CredentialOptions.DefaultAccessKey);
@@ -148,7 +151,9 @@ public sealed class TestServerOptions
             Variables = Variables,
             Time = Time,
             Jobs = Jobs,
-            Restart = HasRestartCheck ? new RestartInputs(Variables, () => Load(ownedDirectory: null)) : null,
+            Restart = HasRestartCheck
+                ? new RestartInputs(Variables, () => Load(ownedDirectory: null)) { ReadyFile = ReadyFile }
+                : null,
             CrashPoints = CrashPoints,
             Leave = Leave,
             ConfigureDisks = ConfigureDisks,
