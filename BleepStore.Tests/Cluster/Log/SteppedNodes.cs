@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using System.Runtime.CompilerServices;
-using System.Threading.Tasks.Sources;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Log;
 using BleepStore.Cluster.Peers;
@@ -111,7 +109,8 @@ internal sealed class SteppedNodes(int count) : IAsyncDisposable
     internal sealed class Node : ICommitLog, IPeerReplicas
     {
         private readonly SteppedNodes _cluster;
-        private readonly SynchronousSignal _released = new();
+        private readonly TaskCompletionSource _following = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private volatile Action? _resume;
         private long _limit;
 
         public Node(SteppedNodes cluster, int number, string directory)
@@ -143,7 +142,7 @@ internal sealed class SteppedNodes(int count) : IAsyncDisposable
 
         public void SetMembers(params int[] members) => Positions.SetMembers([.. members.Select(PeerOf)]);
 
-        public Task WaitUntilFollowingAsync() => _released.Awaited.WaitAsync(TestTimeout.Limit, Token);
+        public Task WaitUntilFollowingAsync() => _following.Task.WaitAsync(TestTimeout.Limit, Token);
 
         /// <summary>Lets the node receive the log's commits up to a position.</summary>
         public void Deliver(long position = long.MaxValue)
@@ -153,28 +152,20 @@ internal sealed class SteppedNodes(int count) : IAsyncDisposable
             // The follower's own awaits resume inline only without a synchronization context.
             var context = SynchronizationContext.Current;
             SynchronizationContext.SetSynchronizationContext(syncContext: null);
-            _released.Set();
+            _resume?.Invoke();
             SynchronizationContext.SetSynchronizationContext(context);
         }
 
-        public async IAsyncEnumerable<IReadOnlyList<LogEntry>> FollowAsync(
-            long position,
-            [EnumeratorCancellation] CancellationToken cancellationToken
-        )
+        public IAsyncEnumerable<IReadOnlyList<LogEntry>> FollowAsync(long position, CancellationToken cancellationToken)
         {
-            await using var stopping = cancellationToken.Register(_released.Set);
-            while (!cancellationToken.IsCancellationRequested)
-            {
-                if (_cluster.Log.FindNext(position) is { } entry && entry.Position <= _limit)
-                {
-                    position = entry.Position;
-                    yield return [entry];
-                }
-                else
-                {
-                    await new ValueTask(_released, token: 0);
-                }
-            }
+            var follower = new SteppedFollower(
+                position,
+                after => _cluster.Log.FindNext(after) is { } entry && entry.Position <= _limit ? entry : null,
+                () => _following.TrySetResult(),
+                cancellationToken
+            );
+            _resume = follower.Resume;
+            return follower;
         }
 
         public ValueTask<HeadRow?> FindHeadAsync(CancellationToken cancellationToken) =>
@@ -206,54 +197,6 @@ internal sealed class SteppedNodes(int count) : IAsyncDisposable
         ) => throw new NotSupportedException();
 
         public void Dispose() => Positions.Dispose();
-    }
-
-    /// <summary>Resumes its waiter on the thread that sets it. A task would not guarantee that.</summary>
-    private sealed class SynchronousSignal : IValueTaskSource
-    {
-        private readonly TaskCompletionSource _awaited = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        private readonly Lock _gate = new();
-        private Action? _waiter;
-        private bool _isSet;
-
-        /// <summary>Completes when the signal has had its first waiter.</summary>
-        public Task Awaited => _awaited.Task;
-
-        public void Set()
-        {
-            Action? waiter;
-            lock (_gate)
-            {
-                (waiter, _waiter, _isSet) = (_waiter, null, _waiter is null);
-            }
-
-            waiter?.Invoke();
-        }
-
-        public ValueTaskSourceStatus GetStatus(short token) => ValueTaskSourceStatus.Pending;
-
-        public void GetResult(short token) { }
-
-        public void OnCompleted(
-            Action<object?> continuation,
-            object? state,
-            short token,
-            ValueTaskSourceOnCompletedFlags flags
-        )
-        {
-            bool wasSet;
-            lock (_gate)
-            {
-                (_waiter, wasSet) = (() => continuation(state), _isSet);
-            }
-
-            if (wasSet)
-            {
-                Set();
-            }
-
-            _awaited.TrySetResult();
-        }
     }
 
     private sealed class Link(SteppedNodes cluster, int from, int to) : IPositionLink
