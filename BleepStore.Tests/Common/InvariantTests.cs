@@ -85,10 +85,6 @@ public sealed class InvariantTests
             options.IsDurable = engine != "memory";
             options.DataDirectory = options.IsDurable ? directory.Path : null;
             options.Set("metadata.engine", engine);
-            if (engine == "local")
-            {
-                options.Set("metadata.local.root_dir", directory.Join("journal"));
-            }
         });
         var metadata = server.Services.GetRequiredService<IMetadataStore>();
 

@@ -126,6 +126,10 @@ public sealed class TestServerOptions
             settings["metadata.sqlite.path"] = Path.Combine(directory, "metadata.db");
             settings["storage.backend"] = "local";
             settings["storage.local.root_dir"] = Path.Combine(directory, "objects");
+            if (_settings.GetValueOrDefault("metadata.engine") == "local")
+            {
+                settings["metadata.local.root_dir"] = Path.Combine(directory, "metadata");
+            }
         }
         else if (!HasOwnStore)
         {

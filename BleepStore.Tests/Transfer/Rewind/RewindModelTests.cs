@@ -23,10 +23,6 @@ public sealed class RewindModelTests : RewindTest
         {
             options.DataDirectory = engine == "memory" ? null : directory.Path;
             options.Set("metadata.engine", engine);
-            if (engine == "local")
-            {
-                options.Set("metadata.local.root_dir", Path.Join(directory.Path, "metadata"));
-            }
         });
         await using var server = Server;
         foreach (var key in Keys)
