@@ -93,7 +93,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause,
                 await server.WaitUntilReadyAsync(CancellationToken.None);
             }
 
-            await clients[0].CreateBucketAsync(CancellationToken.None);
+            await HistoryClients.CreateBucketsAsync(clients[0], CancellationToken.None);
             await clocks.CreateBucketsAsync();
             var finding = await TormentAsync(network, clocks, clients, started);
             await output.WriteLineAsync(finding ?? "nothing found");
@@ -134,7 +134,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause,
         Stopwatch started
     )
     {
-        var registers = new RegisterClients(clients, seed, pause);
+        var history = new HistoryClients(clients, seed, pause);
         var crowd = new CrashWorkload(clients, seed, pause);
         var (disks, outages) = (
             new DiskFaults(_random),
@@ -153,7 +153,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause,
             // Older releases do not survive damage. The others must repair all of it before another node is damaged.
             var isDamaging = round % 2 == 0 && _isUpgraded;
             using var end = new CancellationTokenSource();
-            var requests = registers.RunAsync(end.Token);
+            var requests = history.RunAsync(end.Token);
             crowd.Start(CancellationToken.None);
             await Task.Delay(_random.Next(200, 1500), CancellationToken.None);
             if (round == 1 && !_isUpgraded)
@@ -223,23 +223,21 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause,
             }
 
             await crowd.VerifyAsync(CancellationToken.None);
-            if (registers.FindContradiction() is { } contradiction)
+            if ((await history.RaceAsync() ?? await history.CheckAsync()) is { } violation)
             {
-                return contradiction;
+                return violation;
             }
 
-            if (await registers.RaceAsync(CancellationToken.None) is { } wrong)
+            foreach (var (kind, count) in history.Recorder.Answered)
             {
-                return wrong;
+                _faults[$"checked {kind}"] = count;
             }
 
             (_faults["rounds"], _faults["shards audited"]) = (round + 1, audit.Shards);
-            (_faults["requests to registers answered"], _faults["not answered"], _faults["changes acknowledged"]) = (
-                registers.Answered,
-                registers.Unanswered,
-                crowd.Acknowledged
-            );
-            (_faults["ms at most"], _faults["rejoins"]) = ((int)registers.Longest.TotalMilliseconds, outages.Rejoins);
+            _faults["not answered"] = history.Recorder.Unanswered;
+            _faults["changes acknowledged"] = crowd.Acknowledged;
+            _faults["ms at most"] = (int)history.Recorder.Longest.TotalMilliseconds;
+            _faults["rejoins"] = outages.Rejoins;
             _faults["database failovers"] = _database?.Failovers ?? 0;
         }
 

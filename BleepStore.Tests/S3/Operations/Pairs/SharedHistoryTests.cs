@@ -40,11 +40,11 @@ public sealed class SharedHistoryTests(ITestOutputHelper output)
             b = new() { Endpoint = second.S3Url },
             c = new() { Endpoint = third.S3Url };
         (ServerProcess[] servers, CrashClient[] clients) = ([first, second, third], [a, b, c]);
-        await a.CreateBucketAsync(Token);
+        await HistoryClients.CreateBucketsAsync(a, Token);
 
-        var registers = new RegisterClients(clients, seed, pause: TimeSpan.FromMilliseconds(1));
+        var history = new HistoryClients(clients, seed, pause: TimeSpan.FromMilliseconds(1));
         using var end = CancellationTokenSource.CreateLinkedTokenSource(Token);
-        var running = registers.RunAsync(end.Token);
+        var running = history.RunAsync(end.Token);
         for (var round = 0; round < Rounds; round++)
         {
             var victim = random.Next(servers.Length);
@@ -64,21 +64,21 @@ public sealed class SharedHistoryTests(ITestOutputHelper output)
             }
 
             await ProgressAsync();
-            (await registers.RaceAsync(Token)).ShouldBeNull();
+            (await history.RaceAsync()).ShouldBeNull();
         }
 
         await end.CancelAsync();
         await running;
         output.WriteLine(
-            $"Seed {seed}: {registers.Answered} requests checked, {registers.Unanswered} without a response"
+            $"Seed {seed}: {history.Answered} requests checked, {history.Recorder.Unanswered} without a response"
         );
-        registers.FindContradiction().ShouldBeNull();
+        (await history.CheckAsync()).ShouldBeNull();
 
         Task ProgressAsync()
         {
-            var target = registers.Answered + RequestsPerStep;
+            var target = history.Answered + RequestsPerStep;
             return TestTimeout.UntilAsync(() =>
-                running.Exception is { } failure ? throw failure : registers.Answered >= target
+                running.Exception is { } failure ? throw failure : history.Answered >= target
             );
         }
     }
