@@ -12,7 +12,9 @@ namespace BleepStore.Metadata.Sqlite;
 /// <param name="measureFreeBytes">Overrides the free space measurement, for tests.</param>
 internal sealed class SpaceReserve(string directory, long sizeBytes, Func<long>? measureFreeBytes = null) : IDisposable
 {
-    private readonly string _path = Path.Combine(directory, "reserve");
+    public const string FileName = "reserve";
+
+    private readonly string _path = Path.Combine(directory, FileName);
     private SpaceFiller? _filler;
     private volatile bool _isMissing;
 

@@ -1,6 +1,7 @@
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
 using BleepStore.Metadata.Files;
+using BleepStore.Metadata.Sqlite;
 using BleepStore.Provisioning.Store;
 using BleepStore.Storage;
 using BleepStore.Storage.Local;
@@ -95,13 +96,6 @@ internal sealed class FileRehearsal(RestartSubject server, BleepStoreOptions opt
         FileOwners.RequireWritable(path);
     }
 
-    private static void RequireDatabase(string path)
-    {
-        RequireDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
-        RequireFile(path);
-        RequireFile(path + "-wal");
-    }
-
     /// <summary>Throws what opening and claiming a <see cref="StorageRoot"/> would throw for its permissions.</summary>
     private static void RequireRoot(string root)
     {
@@ -125,6 +119,7 @@ internal sealed class FileRehearsal(RestartSubject server, BleepStoreOptions opt
         {
             RequireDatabase(options.Metadata.DatabaseFile.Path);
             RequireFile(Path.Join(options.Metadata.Directory, MetadataFiles.LockName));
+            FileOwners.RequireWritable(Path.Join(options.Metadata.Directory, SpaceReserve.FileName));
         }
     }
 
@@ -144,6 +139,15 @@ internal sealed class FileRehearsal(RestartSubject server, BleepStoreOptions opt
             // Every disk must be usable at a pool's first start.
             storage.Disks.ToList().ForEach(RequireRoot);
         }
+    }
+
+    private void RequireDatabase(string path)
+    {
+        RequireDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
+        RequireFile(path);
+
+        // A clean stop removes the WAL.
+        Warn("the database could not be opened if the server had crashed", () => RequireFile(path + "-wal"));
     }
 
     private void Warn(string consequence, Action check)

@@ -1,6 +1,6 @@
 namespace BleepStore.Provisioning.Restart;
 
-/// <summary>Collects what the steps of a <see cref="RestartRehearsal"/> find without ending it. A failure that would stop the server is thrown instead.</summary>
+/// <summary>Collects what the steps of a <see cref="RestartRehearsal"/> find, other than the exception that ends it.</summary>
 internal sealed class RehearsalFindings
 {
     public List<RestartFailure> Failures { get; } = [];
