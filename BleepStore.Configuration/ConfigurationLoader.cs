@@ -43,14 +43,14 @@ internal static class ConfigurationLoader
         return Read(new SettingReader(configuration), new Dictionary<string, string>());
     }
 
-    /// <summary>Returns an error for each unknown key, whether or not the known ones are valid.</summary>
-    public static List<string> FindUnknownKeys(
+    /// <summary>Returns the errors that a file has on any server, whether or not the rest is valid: unknown keys and invalid policies.</summary>
+    public static List<string> FindFileErrors(
         IConfigurationRoot configuration,
         IReadOnlyDictionary<string, string> environment
-    ) => FindUnknownKeys(configuration, environment, out _);
+    ) => FindFileErrors(configuration, environment, out _);
 
-    /// <summary>Returns the unknown keys of a file that needs variables which are not set. Returns none if their values might make the keys known.</summary>
-    public static List<string> FindUnknownKeys(
+    /// <summary>Returns those errors for a file that needs variables which are not set. Returns none if their values might make a key known.</summary>
+    public static List<string> FindFileErrors(
         string file,
         IReadOnlyDictionary<string, string> environment,
         IEnumerable<string> missingVariables
@@ -66,8 +66,8 @@ internal static class ConfigurationLoader
         {
             var configuration = new ConfigurationBuilder().Add(new YamlSource(file, variables)).Build();
             using var disposable = configuration as IDisposable;
-            var unknown = FindUnknownKeys(configuration, variables, out var errors);
-            return unknown.Count == errors ? unknown : [];
+            var certain = FindFileErrors(configuration, variables, out var errors);
+            return certain.Count == errors ? certain : [];
         }
         catch (ConfigurationException)
         {
@@ -107,7 +107,7 @@ internal static class ConfigurationLoader
             : throw new ConfigurationException([.. settings.Errors]);
     }
 
-    private static List<string> FindUnknownKeys(
+    private static List<string> FindFileErrors(
         IConfigurationRoot configuration,
         IReadOnlyDictionary<string, string> environment,
         out int allErrors
@@ -124,7 +124,7 @@ internal static class ConfigurationLoader
         {
             allErrors = settings.Errors.Count;
             settings.RejectUnknown();
-            return [.. settings.Errors.Skip(allErrors)];
+            return [.. settings.PolicyErrors, .. settings.Errors.Skip(allErrors)];
         }
     }
 

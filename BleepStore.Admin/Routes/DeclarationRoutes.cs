@@ -38,6 +38,7 @@ internal sealed class DeclarationRoutes(
 
     // The feature level of the first release that tells applied entries from configured ones.
     private const int RequiredLevel = 2;
+    private const int MaxSourceLength = 1024;
 
     private readonly Lock _auditLock = new();
     private int _isApplying;
@@ -82,6 +83,25 @@ internal sealed class DeclarationRoutes(
         }
     }
 
+    private static string? ReadSource(AdminRequest request)
+    {
+        var source = request.Query("source");
+        return source is null || (source.Length is > 0 and <= MaxSourceLength && !source.Any(char.IsControl))
+            ? source
+            : throw new ConfigurationException($"The source must have 1 to {MaxSourceLength} printable characters.");
+    }
+
+    // Release 0.4 rejects the value own, whereas it would ignore a new parameter.
+    private static Pruning ReadPruning(AdminRequest request, string? source)
+    {
+        if (request.Query("prune") == "own")
+        {
+            return source is null ? throw new ConfigurationException("prune=own requires a source.") : Pruning.Own;
+        }
+
+        return request.Flag("prune") ? Pruning.All : Pruning.None;
+    }
+
     private AdminResponse Export(bool includesSecrets) =>
         AdminResponse.Lines(token =>
             new DeclarationExport(metadata, includesSecrets ? rootKey : null, targets, options, root.Id)
@@ -114,7 +134,8 @@ internal sealed class DeclarationRoutes(
     private async ValueTask<AdminResponse> RunAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var isDryRun = request.Flag("dry_run");
-        var prunes = request.Flag("prune");
+        var source = ReadSource(request);
+        var pruning = ReadPruning(request, source);
         var hasValues = request.Flag("values");
         var sent = Parse(await request.ReadBytesAsync(cancellationToken));
         if (
@@ -131,16 +152,15 @@ internal sealed class DeclarationRoutes(
         }
 
         var values = new Dictionary<string, SourcedValue>(StringComparer.OrdinalIgnoreCase);
-        foreach (var (key, value, source) in sent.Settings)
+        foreach (var (key, value, origin) in sent.Settings)
         {
-            values[key.Replace('.', ':')] = new(value, source);
+            values[key.Replace('.', ':')] = new(value, origin);
         }
 
-        var mode = new ApplyMode(
-            options,
-            sent.FileHash is { } hash && hash == DeclarationFile.FindHash(options.ConfigurationFile),
-            prunes
-        );
+        // Applying the server's own file shows that it, or a file that it names, has changed.
+        var isServerFile = sent.FileHash is { } hash && hash == DeclarationFile.FindHash(options.ConfigurationFile);
+        declarations.Refresh(isForced: isServerFile);
+        var mode = new ApplyMode(declarations, isServerFile, pruning, source);
         var scope = new DeclarationScope(
             metadata,
             rootKey,
@@ -159,13 +179,16 @@ internal sealed class DeclarationRoutes(
             {
                 var isNewer = mode.IsServerFile && plan.Errors.Count == 0 && plan.Changes.Any();
                 _ = await new DeclarationRollout(scope, boot.Boot).FindNewerServerAsync(claims: isNewer, token);
+                if (mode.IsServerFile && plan.Errors.Count == 0)
+                {
+                    declarations.NoteApplied(scope.Options);
+                }
+
                 return true;
             },
         };
         try
         {
-            // Applying the server's own file shows that it, or a file that it names, has changed.
-            declarations.Refresh(isForced: mode.IsServerFile);
             var report = isDryRun
                 ? await applier.CompareAsync(cancellationToken)
                 : (await applier.ApplyAsync(cancellationToken))!;
@@ -177,7 +200,10 @@ internal sealed class DeclarationRoutes(
                     ? report
                     : report with
                     {
-                        Changes = [.. report.Changes.Select(change => change with { Values = null })],
+                        Changes =
+                        [
+                            .. report.Changes.Select(change => change with { Values = null, DeclaredIn = null }),
+                        ],
                     }
             );
         }

@@ -23,7 +23,7 @@ internal sealed class ConfigApplyCommand(CommandBuilder cli)
     };
     private readonly Option<bool> _dryRun = new("--dry-run")
     {
-        Description = "Print the old and new values without changing anything",
+        Description = "Print the differences without changing anything",
     };
     private readonly Option<bool> _exitCode = new("--exit-code")
     {
@@ -33,6 +33,15 @@ internal sealed class ConfigApplyCommand(CommandBuilder cli)
     {
         Description = "Also remove the declared users, groups, policies, roles and providers that FILE lacks",
     };
+    private readonly Option<bool> _pruneOwn = new("--prune-own")
+    {
+        Description = "Like --prune, but remove only the entries that came from FILE and from no other file",
+    };
+    private readonly Option<string> _source = new("--source")
+    {
+        Description = "Name under which the store remembers FILE. Defaults to its full path",
+        HelpName = "NAME",
+    };
     private readonly Option<bool> _json = new("--json") { Description = "Print the result as JSON" };
 
     public Command Create() =>
@@ -40,7 +49,7 @@ internal sealed class ConfigApplyCommand(CommandBuilder cli)
             "apply",
             "Apply a file's users, groups, policies, roles, providers, replication targets and buckets to the running server. "
                 + "Exits 2 if the file is invalid, and 1 if a setting is skipped.",
-            [_file, _dryRun, _exitCode, _prune, _json],
+            [_file, _dryRun, _exitCode, _prune, _pruneOwn, _source, _json],
             RunAsync
         );
 
@@ -79,16 +88,16 @@ internal sealed class ConfigApplyCommand(CommandBuilder cli)
     {
         var path = parsed.GetValue(_file)!;
         var isDryRun = parsed.GetValue(_dryRun);
-        var prunes = parsed.GetValue(_prune);
+        var pruning = ReadPruning(parsed);
         if (parsed.GetValue(_exitCode) && !isDryRun)
         {
             throw new ConfigurationException("--exit-code requires --dry-run.");
         }
 
         var file = DeclarationFile.Read(path, cli.Environment);
-        if (file.Settings.Length == 0)
+        if (file.Settings.Length == 0 && !parsed.GetValue(_pruneOwn))
         {
-            // With --prune, an empty or wrong file would remove every declared user.
+            // With --prune, an empty or wrong file would remove every declared user. With --prune-own, it retires that file.
             throw new ConfigurationException(
                 $"{path} declares no users, groups, policies, roles, providers, replication targets or buckets."
             );
@@ -98,7 +107,8 @@ internal sealed class ConfigApplyCommand(CommandBuilder cli)
             new DeclarationRoutes.ApplyRequest(file.Settings, DeclarationFile.FindHash(path)),
             AdminJson.Default.ApplyRequest
         );
-        var query = $"?values=true&dry_run={(isDryRun ? "true" : "false")}&prune={(prunes ? "true" : "false")}";
+        var source = Uri.EscapeDataString(parsed.GetValue(_source) ?? Path.GetFullPath(path));
+        var query = $"?values=true&dry_run={(isDryRun ? "true" : "false")}&prune={pruning}&source={source}";
         var json = await SendAsync(client, DeclarationRoutes.ApplyPath + query, body, cancellationToken);
         var report = JsonSerializer.Deserialize(json, ClientJson.Default.DeclarationReport)!;
         await (parsed.GetValue(_json) ? cli.PrintAsync(json) : PrintAsync(report, isDryRun));
@@ -115,14 +125,22 @@ internal sealed class ConfigApplyCommand(CommandBuilder cli)
             : ExitCodes.Success;
     }
 
+    private string ReadPruning(ParseResult parsed) =>
+        (parsed.GetValue(_prune), parsed.GetValue(_pruneOwn)) switch
+        {
+            (true, true) => throw new ConfigurationException("Use either --prune or --prune-own."),
+            (true, _) => "true",
+            (_, true) => "own",
+            _ => "false",
+        };
+
     private async Task PrintAsync(DeclarationReport report, bool isDryRun)
     {
         foreach (var change in report.Changes)
         {
-            await WriteAsync(
-                cli.Output,
-                isDryRun ? $"would {change.Action} {change.Summarize()}" : $"{change.Action}d {change.Summarize()}"
-            );
+            var action = isDryRun ? $"would {change.Action}" : $"{change.Action}d";
+            var source = change.DeclaredIn is null ? "" : $" (declared in {change.DeclaredIn})";
+            await WriteAsync(cli.Output, $"{action} {change.Summarize()}{source}");
             foreach (var line in isDryRun ? PlanText.Describe(change) : [])
             {
                 await WriteAsync(cli.Output, line);

@@ -11,12 +11,17 @@ internal static class PlanText
     {
         foreach (var value in change.Values ?? [])
         {
-            var marks =
-                (value.WidensAccess ? " [widens access]" : "") + (value.DeletesData ? " [can delete data]" : "");
-            yield return $"    {value.Setting}: {value.Old ?? "(none)"} -> {value.New ?? "(none)"}{marks}";
+            var differences = ValueDifferences.List(value.Old, value.New);
+            var summary = differences is null ? $" {value.Old ?? "(none)"} -> {value.New ?? "(none)"}" : "";
+            yield return $"    {value.Setting}:{summary}{value.FormatMarks()}";
             if (value.Affects is { } impact)
             {
                 yield return $"      {Describe(impact)}";
+            }
+
+            foreach (var line in differences ?? [])
+            {
+                yield return $"      {line}";
             }
         }
     }
@@ -28,6 +33,7 @@ internal static class PlanText
         [
             ("widen access", [.. changes.Where(change => change.WidensAccess).Select(change => change.Subject)]),
             ("can delete data", [.. changes.Where(change => change.DeletesData).Select(change => change.Subject)]),
+            ("are dangerous", [.. changes.Where(change => change.IsDangerous).Select(change => change.Subject)]),
         ];
         return risks
             .Where(risk => risk.Names.Length > 0)

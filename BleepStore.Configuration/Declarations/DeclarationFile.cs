@@ -22,13 +22,13 @@ internal sealed record DeclaredSetting(string Key, string Value, string Source)
 internal sealed record DeclarationFile(DeclaredSetting[] Settings, string[] OtherKeys)
 {
     /// <summary>Reads a file.</summary>
-    /// <exception cref="ConfigurationException">The file has an unknown key, or it or a file that it names cannot be read.</exception>
+    /// <exception cref="ConfigurationException">The file has an unknown key or an invalid policy, or it or a file that it names cannot be read.</exception>
     public static DeclarationFile Read(string file, IReadOnlyDictionary<string, string> environment)
     {
         var configuration = new ConfigurationBuilder().Add(new YamlSource(file, environment)).Build();
         using var disposable = configuration as IDisposable;
         var reader = new SettingReader(configuration);
-        var errors = ConfigurationLoader.FindUnknownKeys(configuration, environment);
+        var errors = ConfigurationLoader.FindFileErrors(configuration, environment);
         var paths = reader.Paths.ToLookup(DeclaredKeys.IsDeclared);
         DeclaredSetting[] settings = [.. paths[true].Select(Resolve)];
         string[] others =

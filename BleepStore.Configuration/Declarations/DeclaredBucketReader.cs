@@ -210,17 +210,26 @@ internal sealed class DeclaredBucketReader(
         }
 
         var isInline = !DeclaredKeys.NamesFile(text);
+        (string Path, string Text)? file = null;
         try
         {
-            document = Declaration.IsNone(text) ? null : convert(isInline ? text : settings.ReadFile(text).Trim());
+            file = isInline ? null : (text, settings.ReadFile(text));
+            document = Declaration.IsNone(text) ? null : convert(file?.Text.Trim() ?? text);
             return true;
         }
-        catch (Exception e)
-            when (e is PolicyException or S3Exception or JsonException or FormatException or InvalidOperationException)
+        catch (PolicyException e)
         {
-            var reason = e is S3Exception s3
-                ? RuleDocuments.Explain(s3.Error)
-                : (e as PolicyException)?.Explanation ?? e.Message;
+            settings.RejectPolicy(
+                $"{entry}.{setting}",
+                $"the {setting} setting of bucket {name} is invalid.",
+                e,
+                file,
+                hidesValue: true
+            );
+        }
+        catch (Exception e) when (e is S3Exception or JsonException or FormatException or InvalidOperationException)
+        {
+            var reason = e is S3Exception s3 ? RuleDocuments.Explain(s3.Error) : e.Message;
             Reject(setting, isInline ? $"is invalid. {reason}" : $"is invalid. {text}: {reason}");
         }
         catch (Exception e)

@@ -14,6 +14,7 @@ internal sealed class DeclaredIdentityReader(SettingReader settings, string entr
 {
     private const int ThumbprintDigits = 40;
     private const int MaxClientId = 255;
+    private const int MaxShownPolicy = 100;
 
     private static readonly SettingType<string> Name = SettingTypes.TextWhere(
         text => IamNames.IsName(text, IamLimits.MaxName),
@@ -91,32 +92,34 @@ internal sealed class DeclaredIdentityReader(SettingReader settings, string entr
         var text = isRequired
             ? settings.ReadRequired(key, SettingTypes.Text)
             : settings.Read(key, "", SettingTypes.Text);
-        try
+        if (text.Length == 0)
         {
-            var document =
-                text.Length == 0 ? null
-                : text.TrimStart().StartsWith('{') ? text
-                : settings.ReadFile(text);
-            _ = document is null ? null : PolicyDocument.Parse(Declaration.Expand(document.Trim()), kind);
-            return document?.Trim();
-        }
-        catch (Exception e)
-            when (e
-                    is PolicyException
-                        or IOException
-                        or UnauthorizedAccessException
-                        or ArgumentException
-                        or ConfigurationException
-            )
-        {
-            var reason =
-                e is PolicyException policy ? policy.Explanation
-                : text.StartsWith("arn:", StringComparison.Ordinal)
-                    ? "To attach a managed policy, list its name under attached_policies."
-                : e.Message;
-            settings.Reject(key, $"must be a JSON policy or the path to a policy file. {reason}");
             return null;
         }
+
+        const string Requirement = "must be a JSON policy or the path to a policy file.";
+        (string Path, string Text)? file = null;
+        try
+        {
+            file = text.TrimStart().StartsWith('{') ? null : (text, settings.ReadFile(text));
+            var document = (file?.Text ?? text).Trim();
+            _ = PolicyDocument.Parse(Declaration.Expand(document), kind);
+            return document;
+        }
+        catch (PolicyException e)
+        {
+            settings.RejectPolicy(key, Requirement, e, file, hidesValue: text.Length > MaxShownPolicy);
+        }
+        catch (Exception e)
+            when (e is IOException or UnauthorizedAccessException or ArgumentException or ConfigurationException)
+        {
+            var reason = text.StartsWith("arn:", StringComparison.Ordinal)
+                ? "To attach a managed policy, list its name under attached_policies."
+                : e.Message;
+            settings.Reject(key, $"{Requirement} {reason}");
+        }
+
+        return null;
     }
 
     private DeclaredIdentity WithPolicies(DeclaredIdentity identity) =>

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using BleepStore.Configuration.Sources;
 using BleepStore.Configuration.Values;
+using BleepStore.S3.Rules.Policies;
 using BleepStore.Storage.CloudCredentials;
 using Microsoft.Extensions.Configuration;
 
@@ -26,6 +28,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     private readonly Dictionary<string, string> _fromFile = new(StringComparer.Ordinal);
     private readonly List<string> _ignoredSections = [];
     private readonly List<string> _errors = [];
+    private readonly List<string> _policyErrors = [];
     private readonly List<EffectiveSetting> _effective = [];
     private readonly SettingTree _tree = new(configuration);
     private string? _assumedTrue;
@@ -41,6 +44,9 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     public IReadOnlyCollection<string> Known => _known;
 
     public IReadOnlyList<string> Errors => _errors;
+
+    /// <summary>The <see cref="Errors"/> that are within a policy, and so do not depend on any other setting.</summary>
+    public IReadOnlyList<string> PolicyErrors => _policyErrors;
 
     /// <summary>The first warning about each key, in key order.</summary>
     public ImmutableArray<string> Warnings => [.. _warnings.Values];
@@ -318,6 +324,25 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     /// <param name="isSecret">True when the value must not be shown.</param>
     public void Reject(string key, string reason, bool isSecret = false) =>
         AddError($"{Describe(key, isSecret)}: {reason}");
+
+    /// <summary>Records an error within a policy, with its file and line.</summary>
+    /// <param name="file">The path and text of the policy's own file, or null if the setting holds the policy.</param>
+    public void RejectPolicy(
+        string key,
+        string reason,
+        PolicyException error,
+        (string Path, string Text)? file,
+        bool hidesValue
+    )
+    {
+        var provider = configuration.Providers.LastOrDefault(source => source.TryGet(PathOf(key), out _));
+        var place = file is var (path, text)
+            ? string.Create(CultureInfo.InvariantCulture, $"{path}:{PolicyLines.Find(text, error)}")
+            : (provider as ISettingOrigin)?.OriginOf(PathOf(key), error);
+        var suffix = place is null || place == OriginOf(key) ? "" : $" (at {place})";
+        Reject(key, $"{reason} {error.Explanation}{suffix}", hidesValue);
+        _policyErrors.Add(_errors[^1]);
+    }
 
     /// <summary>Records an error for a key that is missing or has no single value, with the source of a value at or next to it.</summary>
     public void RejectNear(string key, string reason) =>

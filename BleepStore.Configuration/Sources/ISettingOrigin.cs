@@ -1,3 +1,5 @@
+using BleepStore.S3.Rules.Policies;
+
 namespace BleepStore.Configuration.Sources;
 
 /// <summary>A configuration provider that tracks the source of each value for error messages.</summary>
@@ -8,6 +10,9 @@ internal interface ISettingOrigin
     /// <c>server:port</c>.
     /// </summary>
     string OriginOf(string path);
+
+    /// <summary>Returns where an error is within the policy at a path, or null if the provider has no lines.</summary>
+    string? OriginOf(string path, PolicyException error) => null;
 
     /// <summary>The paths of all settings that the provider has.</summary>
     IEnumerable<string> Paths { get; }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using BleepStore.Configuration.Declarations;
+using BleepStore.S3.Rules.Policies;
 using Microsoft.Extensions.Configuration;
 using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
@@ -28,6 +29,7 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
 
         private readonly Dictionary<string, long> _lines = new(StringComparer.OrdinalIgnoreCase);
         private readonly Dictionary<string, string?> _emptyVariables = new(StringComparer.OrdinalIgnoreCase);
+        private readonly Dictionary<string, YamlNode> _policies = new(StringComparer.OrdinalIgnoreCase);
         private readonly string _name = Path.GetFileName(path);
         private readonly List<string> _errors = [];
         private YamlDiagnostics _text = new("");
@@ -38,6 +40,11 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
 
         public string OriginOf(string path) =>
             string.Create(CultureInfo.InvariantCulture, $"{_name}:{_lines.GetValueOrDefault(path)}");
+
+        public string? OriginOf(string path, PolicyException error) =>
+            _policies.TryGetValue(path, out var policy)
+                ? string.Create(CultureInfo.InvariantCulture, $"{_name}:{PolicyLines.Find(policy, error)}")
+                : null;
 
         public string? FindEmptyVariable(string path) => _emptyVariables.GetValueOrDefault(path);
 
@@ -89,6 +96,11 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
 
         private void Add(string at, YamlNode node)
         {
+            if (DeclaredKeys.IsPolicy(at))
+            {
+                _policies[at] = node;
+            }
+
             switch (node)
             {
                 case var _ when at.AsSpan().Count(':') > MaxDocumentDepth:

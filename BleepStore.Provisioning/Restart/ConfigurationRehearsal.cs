@@ -2,7 +2,9 @@ using BleepStore.Configuration;
 
 namespace BleepStore.Provisioning.Restart;
 
-/// <summary>The step of a <see cref="RestartRehearsal"/> that loads the configuration, and tells its errors from what the next environment may supply.</summary>
+/// <summary>
+/// The step of a <see cref="RestartRehearsal"/> that loads the configuration, and tells its errors from what the next environment may supply.
+/// </summary>
 internal sealed class ConfigurationRehearsal(RestartSubject server, RehearsalFindings findings)
 {
     private const int MaxFiles = 50;
@@ -31,11 +33,10 @@ internal sealed class ConfigurationRehearsal(RestartSubject server, RehearsalFin
         {
             var file = server.Options.ConfigurationFile ?? ConfigurationLoader.DefaultFile;
             if (
-                ConfigurationLoader.FindUnknownKeys(file, server.Inputs.Variables, e.MissingVariables)
-                is [_, ..] unknown
+                ConfigurationLoader.FindFileErrors(file, server.Inputs.Variables, e.MissingVariables) is [_, ..] certain
             )
             {
-                throw new ConfigurationException([.. unknown]);
+                throw new ConfigurationException([.. certain]);
             }
 
             return Unverified($"the running server has no value for {string.Join(", ", e.MissingVariables)}");

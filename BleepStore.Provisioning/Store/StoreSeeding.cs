@@ -118,8 +118,7 @@ internal sealed partial class StoreSeeding(DeclarationScope scope, uint boot, Ho
 
         public void Record(DeclaredChange change)
         {
-            var risks =
-                (change.WidensAccess ? " [widens access]" : "") + (change.DeletesData ? " [can delete data]" : "");
+            var risks = ChangedValue.FormatMarks(change.WidensAccess, change.DeletesData, change.ListDangers());
             Log.Changed(Logger, change.Action, LogText.Escape(change.Summarize()), risks);
             var record = new AuditRecord(new DefaultHttpContext(), _runId, "startup")
             {

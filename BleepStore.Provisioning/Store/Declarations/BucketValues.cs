@@ -5,7 +5,7 @@ using BleepStore.S3.Rules.Policies;
 
 namespace BleepStore.Provisioning.Store.Declarations;
 
-/// <summary>Lists the old and new values of a bucket's settings, and marks those that widen access or can delete data.</summary>
+/// <summary>Lists the old and new values of a bucket's settings, and marks the risky ones.</summary>
 /// <param name="counter">Null if the affected objects are not counted.</param>
 internal sealed class BucketValues(RuleCounter? counter)
 {
@@ -67,10 +67,35 @@ internal sealed class BucketValues(RuleCounter? counter)
                 value with
                 {
                     DeletesData = value.Setting == "versioning" && before.Versioning == VersioningState.Enabled,
+                    Danger = FindDanger(value.Setting, before, after),
                 }
             ),
             .. await CompareLifecycleAsync(before, after, cancellationToken),
         ];
+    }
+
+    private static string? FindDanger(string setting, BucketRecord before, BucketRecord after)
+    {
+        if (setting == "default_retention" && after.DefaultRetention?.Mode == RetentionMode.Compliance)
+        {
+            return "nobody can delete new objects until their compliance retention ends";
+        }
+
+        if (
+            setting != EncryptionConfiguration.Document.Name
+            || EncryptionConfiguration.Document.Find(before) is not { } old
+        )
+        {
+            return null;
+        }
+
+        return EncryptionConfiguration.Document.Find(after)?.Algorithm switch
+        {
+            null => "the bucket no longer encrypts new objects",
+            EncryptionConfiguration.Aes256 when old.Algorithm == EncryptionConfiguration.Kms =>
+                "a KMS key no longer protects new objects",
+            _ => null,
+        };
     }
 
     private static string? PolicyOf(BucketRecord bucket) =>

@@ -106,6 +106,11 @@ internal sealed class DeclarationApplier(DeclarationScope scope)
             );
         }
 
+        if (!scope.IsStartup)
+        {
+            await scope.Files.ReadAsync(cancellationToken);
+        }
+
         var source = await DeclarationSource.ReadAsync(scope, cancellationToken);
         var stored = await StoredIdentities.ReadAsync(scope, source.IsFileMissing, cancellationToken);
         var keys = await ReadKeysAsync(cancellationToken);
@@ -133,6 +138,19 @@ internal sealed class DeclarationApplier(DeclarationScope scope)
         );
         await replication.PlanAsync(buckets, cancellationToken);
         await new DeclaredBucketLedger(scope, plan).PlanAsync(buckets, cancellationToken);
+        if (scope.Prunes is { } pruning)
+        {
+            scope.Files.Plan(scope.DeclaredSubjects, pruning, plan);
+            AddedAccess.Report(scope, identities.Merged, keys, plan);
+        }
+
+        if (plan.Adopted.Count > 0)
+        {
+            plan.Hints.Add(
+                $"The file takes over these entries without changing them: {Subjects.Abbreviate(plan.Adopted)}."
+            );
+        }
+
         return plan;
     }
 

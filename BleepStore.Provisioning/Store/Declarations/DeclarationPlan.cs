@@ -43,6 +43,9 @@ internal sealed class DeclarationPlan
     /// <summary>Explains consequences of the changes that the file's author may not expect.</summary>
     public List<string> Hints { get; } = [];
 
+    /// <summary>The existing entries that an applied file takes over as they are. That is not a change.</summary>
+    public List<string> Adopted { get; } = [];
+
     /// <summary>True if the plan keeps declared entries only because the configuration file is missing.</summary>
     public bool KeepsMissingEntries { get; set; }
 
@@ -80,6 +83,18 @@ internal sealed class DeclarationPlan
     {
         Notes.Add(warning);
         Warnings.Add(warning);
+    }
+
+    /// <summary>Notes that an entry changes only its owner. Returns the change to report, if a restart could from then on remove the entry.</summary>
+    public DeclaredChange? Adopt(DeclarationScope scope, string subject)
+    {
+        if (scope.IsServerConfiguration)
+        {
+            return new DeclaredChange(DeclaredChange.Update, subject, ["now declared"]) { Values = [] };
+        }
+
+        Adopted.Add(subject);
+        return null;
     }
 
     /// <summary>Adds a step.</summary>

@@ -19,11 +19,6 @@ internal readonly record struct IdentityKey(string Account, IdentityKind Kind, s
     public static IdentityKey Of(IdentityRecord identity) => Of(identity.AccountId, identity.Kind, identity.Name);
 }
 
-/// <summary>A <c>config apply</c> request.</summary>
-/// <param name="Server">The running server's own options.</param>
-/// <param name="IsServerFile">True if the applied file is the server's configuration file.</param>
-internal sealed record ApplyMode(BleepStoreOptions Server, bool IsServerFile, bool Prunes);
-
 /// <summary>A declaration and the store to which it is applied.</summary>
 /// <param name="apply">Null for the server's own configuration.</param>
 internal sealed class DeclarationScope(
@@ -39,12 +34,16 @@ internal sealed class DeclarationScope(
     private readonly HashSet<string> _accounts = options.Auth.DeclaredAccounts;
     private readonly HashSet<string> _configuredKeys =
     [
-        .. (apply?.Server.Auth.Users ?? []).Select(user => user.AccessKey),
+        .. (apply?.Server.Versions ?? []).SelectMany(server => server.Auth.Users).Select(user => user.AccessKey),
     ];
-    private readonly HashSet<string> _configuredAccounts = apply?.Server.Auth.DeclaredAccounts ?? [];
-    private readonly HashSet<IdentityKey> _configured = apply is null
-        ? []
-        : [.. Resolve(apply.Server, rootId).Select(entry => entry.Key)];
+    private readonly HashSet<string> _configuredAccounts =
+    [
+        .. (apply?.Server.Versions ?? []).SelectMany(server => server.Auth.DeclaredAccounts),
+    ];
+    private readonly HashSet<IdentityKey> _configured =
+    [
+        .. (apply?.Server.Versions ?? []).SelectMany(server => Resolve(server, rootId)).Select(entry => entry.Key),
+    ];
 
     public IMetadataStore Metadata => metadata;
 
@@ -53,7 +52,7 @@ internal sealed class DeclarationScope(
     public BleepStoreOptions Options => options;
 
     /// <summary>The running server's tiers, which an applied file cannot change.</summary>
-    public IEnumerable<TierOptions> Tiers => (apply?.Server ?? options).Tiers;
+    public IEnumerable<TierOptions> Tiers => (apply?.Server.Started ?? options).Tiers;
 
     public string RootId => rootId;
 
@@ -66,6 +65,13 @@ internal sealed class DeclarationScope(
     /// <summary>True at startup, and if the applied file is the server's own.</summary>
     public bool IsServerConfiguration => apply is not { IsServerFile: false };
 
+    /// <summary>Null at startup.</summary>
+    public Pruning? Prunes => apply?.Pruning;
+
+    /// <summary>Empty at startup.</summary>
+    public DeclaredFileLedger Files { get; } =
+        new(metadata, time, apply is { IsServerFile: false } ? apply.Source : null);
+
     /// <summary>The IDs of the root account and of the declared accounts.</summary>
     public IEnumerable<string> Accounts => _accounts.Prepend(rootId);
 
@@ -74,6 +80,20 @@ internal sealed class DeclarationScope(
         Resolve(options, rootId)
             .GroupBy(entry => entry.Key, entry => entry.Identity)
             .ToDictionary(same => same.Key, same => same.Aggregate((all, next) => all.Plus(next)));
+
+    /// <summary>The subjects of the declared identities, accounts, keys and buckets.</summary>
+    public IEnumerable<string> DeclaredSubjects =>
+        [
+            .. Identities.Select(entry =>
+                Subjects.Identity(rootId, entry.Key.Account, entry.Key.Kind, entry.Value.Name)
+            ),
+            .. _accounts.Select(Subjects.Account),
+            .. options.Auth.Users.Where(user => user.HasKey).Select(user => Subjects.Key(user.AccessKey)),
+            .. options
+                .Server.DeclaredBuckets.Select(bucket => bucket.Name)
+                .Concat(options.Server.Buckets)
+                .Select(Subjects.Bucket),
+        ];
 
     private string RootNumber { get; } = AccountNumber.Of(rootId);
 
@@ -86,11 +106,61 @@ internal sealed class DeclarationScope(
         || account == options.Auth.AccessKey
         || _accounts.Contains(account);
 
-    /// <summary>Returns true if something of this origin is removed when it is not declared.</summary>
-    public bool Removes(CredentialOrigin origin) =>
-        origin == CredentialOrigin.Configuration
-            ? apply is not { Prunes: false }
-            : origin == CredentialOrigin.Applied && apply is { Prunes: true };
+    /// <summary>Returns true if an entry of this origin is removed when it is not declared.</summary>
+    public bool Removes(CredentialOrigin origin, string subject) =>
+        apply?.Pruning switch
+        {
+            null => origin == CredentialOrigin.Configuration,
+            Pruning.All => origin is CredentialOrigin.Configuration or CredentialOrigin.Applied,
+            Pruning.Own => IsOwn(origin, subject),
+            _ => false,
+        };
+
+    public bool Removes(CredentialRecord key) => Removes(key.Origin, Subjects.Key(key.AccessKey));
+
+    /// <summary>Returns true if an entry came from this file, and from nowhere else.</summary>
+    public bool IsOwn(CredentialOrigin origin, string subject)
+    {
+        var isFromFile = IsServerConfiguration
+            ? origin == CredentialOrigin.Configuration
+            : origin == CredentialOrigin.Applied && Files.HasDeclared(subject);
+        return isFromFile && FindOtherSource(subject) is null;
+    }
+
+    /// <summary>Returns where a subject is declared besides the applied file, or null.</summary>
+    public string? FindOtherSource(string subject)
+    {
+        if (
+            apply?.Server.FindSource(subject) is { } configured
+            && (!IsServerConfiguration || configured == ServerDeclarations.OutsideFile)
+        )
+        {
+            return configured;
+        }
+
+        return Files.FindOthers(subject) is [_, ..] files ? string.Join(" and ", files) : null;
+    }
+
+    /// <summary>Names where an entry that the applied file lacks came from. Returns null at startup, which removes only its own entries.</summary>
+    public string? FindSource(CredentialOrigin origin, string subject)
+    {
+        if (apply is null)
+        {
+            return null;
+        }
+
+        if (origin == CredentialOrigin.Configuration)
+        {
+            return apply.Server.FindSource(subject) ?? "the server's configuration";
+        }
+
+        return Files.Find(subject) is [_, ..] files
+            ? string.Join(" and ", files)
+            : "a file that the store has no record of";
+    }
+
+    /// <summary>Returns true if the server's configuration manages an identity, and another file is being applied.</summary>
+    public bool IsBorrowed(IdentityKey key) => !IsServerConfiguration && _configured.Contains(key);
 
     /// <summary>Returns the origin of a declared identity. An entry in the server's configuration always has the configuration as its origin.</summary>
     public CredentialOrigin OriginOf(IdentityKey key) => OriginOf(_configured.Contains(key));

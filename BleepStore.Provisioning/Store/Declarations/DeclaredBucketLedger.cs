@@ -128,13 +128,17 @@ internal sealed class DeclaredBucketLedger(DeclarationScope scope, DeclarationPl
 
     private void ReportDropped(BucketRecord bucket, DeclaredBucket? declared, List<Entry> recorded)
     {
+        // The setting of a bucket that is also declared elsewhere may come from there.
+        var isSoleSource = !scope.IsStartup && scope.FindOtherSource(Subjects.Bucket(bucket.Name)) is null;
         var names = recorded
-            .Where(entry => entry.Name != WholeBucket && (!scope.IsStartup || entry.Origin == Origin))
+            .Where(entry =>
+                entry.Name != WholeBucket && (isSoleSource || (scope.IsServerConfiguration && entry.Origin == Origin))
+            )
             .Select(entry => entry.Name)
             .ToHashSet();
 
         // Only a declaration writes this policy, and earlier releases kept no ledger.
-        if (!scope.IsStartup && declared is not null && BucketValues.HasPublicRead(bucket))
+        if (isSoleSource && declared is not null && BucketValues.HasPublicRead(bucket))
         {
             names.Add(BucketAccess.PolicyName);
         }

@@ -23,6 +23,15 @@ internal sealed record DeclaredChange(string Action, string Subject, string[] De
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool DeletesData => Values?.Any(value => value.DeletesData) == true;
 
+    /// <summary>Where an entry that <c>config apply</c> removes was declared.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? DeclaredIn { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsDangerous => ListDangers().Any();
+
+    public IEnumerable<string> ListDangers() => (Values ?? []).Select(value => value.Danger).OfType<string>();
+
     /// <summary>Returns the subject and the settings, such as <c>bucket files: +tags</c>.</summary>
     public string Summarize() => Details.Length == 0 ? Subject : $"{Subject}: {string.Join(", ", Details)}";
 
@@ -35,6 +44,7 @@ internal sealed record DeclaredChange(string Action, string Subject, string[] De
         record.Details.Add(("settings", Details.Length == 0 ? null : string.Join(", ", Details)));
         record.Details.Add(("widens_access", WidensAccess ? "true" : null));
         record.Details.Add(("deletes_data", DeletesData ? "true" : null));
+        record.Details.Add(("dangerous", IsDangerous ? "true" : null));
         return record;
     }
 }
@@ -47,9 +57,23 @@ internal sealed record ChangedValue(string Setting, string? Old, string? New)
 
     public bool DeletesData { get; init; }
 
+    /// <summary>Why the change is dangerous in another way, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Danger { get; init; }
+
     /// <summary>What a deleting lifecycle rule would affect. Only a dry run counts this.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public RuleImpact? Affects { get; init; }
+
+    /// <summary>Returns the marks for a plan, each after a space.</summary>
+    public string FormatMarks() => FormatMarks(WidensAccess, DeletesData, Danger is null ? [] : [Danger]);
+
+    public static string FormatMarks(bool widensAccess, bool deletesData, IEnumerable<string> dangers)
+    {
+        var widens = widensAccess ? " [widens access]" : "";
+        var deletes = deletesData ? " [can delete data]" : "";
+        return widens + deletes + string.Concat(dangers.Select(danger => $" [dangerous: {danger}]"));
+    }
 
     /// <summary>Returns the settings whose values differ.</summary>
     /// <param name="widens">Decides for a setting whether its change widens access.</param>

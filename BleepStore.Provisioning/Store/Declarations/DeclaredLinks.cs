@@ -30,6 +30,17 @@ internal sealed record DeclaredLinks(string[] Groups, string[] Policies, string[
             ];
     }
 
+    /// <summary>Leaves out the links that an identity already has through an API.</summary>
+    public DeclaredLinks WithoutUndeclared(IdentityRecord identity)
+    {
+        var old = Of(identity);
+        return new DeclaredLinks(
+            [.. Groups.Except(identity.Groups.Except(old.Groups))],
+            [.. Policies.Except(identity.AttachedPolicies.Except(old.Policies))],
+            [.. InlinePolicies.Except(identity.InlinePolicies.Keys.Except(old.InlinePolicies))]
+        );
+    }
+
     /// <summary>Returns the value for <see cref="IdentityRecord.SourceDocument"/>.</summary>
     public string Format() =>
         string.Join(

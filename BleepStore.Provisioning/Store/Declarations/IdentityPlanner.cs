@@ -42,6 +42,9 @@ internal sealed class IdentityPlanner(
             }
         );
 
+    /// <summary>Each declared identity as it will be. <see cref="PlanAsync"/> fills it.</summary>
+    public Dictionary<IdentityKey, IdentityRecord> Merged { get; } = [];
+
     public async Task PlanAsync(PolicyBinder binder, CancellationToken cancellationToken)
     {
         var values = new IdentityValues(scope, stored, FindMerged);
@@ -79,27 +82,28 @@ internal sealed class IdentityPlanner(
 
             var wanted = declared with { Document = document };
             var merged = Merge(current ?? planned, wanted);
+            Merged[key] = merged;
             var differences = current is null ? [] : Compare(current, merged);
-            if (current is not null && differences.Length == 0)
+            var isUnchanged = current is not null && differences.Length == 0;
+            if (isUnchanged && merged.IsDisabled && declared.IsDisabled is null)
             {
-                if (current.IsDisabled && declared.IsDisabled is null)
-                {
-                    plan.Notes.Add(
-                        $"The {scope.Describe(current)} stays disabled. To enable it, declare 'disabled: false'."
-                    );
-                }
+                plan.Notes.Add(
+                    $"The {scope.Describe(merged)} stays disabled. To enable it, declare 'disabled: false'."
+                );
+            }
 
+            if (isUnchanged && (HasSameOwner(current!, merged) || scope.IsBorrowed(key)))
+            {
                 continue;
             }
 
-            var change = new DeclaredChange(
-                current is null ? DeclaredChange.Create : DeclaredChange.Update,
-                scope.Describe(planned),
-                differences
-            )
-            {
-                Values = await values.CompareAsync(current, merged, cancellationToken),
-            };
+            var action = current is null ? DeclaredChange.Create : DeclaredChange.Update;
+            var change = isUnchanged
+                ? plan.Adopt(scope, scope.Describe(planned))
+                : new DeclaredChange(action, scope.Describe(planned), differences)
+                {
+                    Values = await values.CompareAsync(current, merged, cancellationToken),
+                };
             plan.Add(
                 key.Kind switch
                 {
@@ -152,10 +156,11 @@ internal sealed class IdentityPlanner(
                 )
                 .Select(policy => $"inline policy {policy.Key}"),
         ];
-        return differences.OfType<string>().ToArray() is [_, ..] found ? found
-            : (before.Origin, before.SourceDocument) == (after.Origin, after.SourceDocument) ? []
-            : ["now declared"];
+        return [.. differences.OfType<string>()];
     }
+
+    private static bool HasSameOwner(IdentityRecord before, IdentityRecord after) =>
+        before.Origin == after.Origin && before.SourceDocument == after.SourceDocument;
 
     private static string? Compare(string setting, IEnumerable<string> before, IEnumerable<string> after)
     {
@@ -193,7 +198,9 @@ internal sealed class IdentityPlanner(
                     }
             );
         var merged = Merge(start, wanted);
-        return record is not null && Compare(record, merged).Length == 0 ? record : merged;
+        return record is not null && Compare(record, merged).Length == 0 && HasSameOwner(record, merged)
+            ? record
+            : merged;
     }
 
     private IdentityRecord Merge(IdentityRecord record, DeclaredIdentity declared)
@@ -252,6 +259,12 @@ internal sealed class IdentityPlanner(
             ],
             [.. declared.NamedPolicies.Select(policy => policy.Key)]
         );
+        if (scope.IsBorrowed(IdentityKey.Of(record)))
+        {
+            // The next start removes every declared link that the server's configuration lacks, so one from an API must not become declared.
+            links = links.WithoutUndeclared(record);
+        }
+
         var inline = record
             .InlinePolicies.RemoveRange(
                 record.InlinePolicies.Keys.Where(name =>

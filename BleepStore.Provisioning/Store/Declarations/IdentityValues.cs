@@ -17,6 +17,9 @@ internal sealed class IdentityValues(
     public static ChangedValue[] CompareNarrowed(IdentityRecord before, IdentityRecord? after) =>
         ChangedValue.Between(SettingsOf(before), after is null ? [] : SettingsOf(after), _ => false);
 
+    /// <summary>Returns the name of a managed policy.</summary>
+    public static string NameOf(string arn) => arn[(arn.LastIndexOf('/') + 1)..];
+
     /// <summary>Returns the values that differ.</summary>
     /// <param name="before">Null for a new identity.</param>
     public async Task<ChangedValue[]> CompareAsync(
@@ -73,8 +76,6 @@ internal sealed class IdentityValues(
 
         return settings;
     }
-
-    private static string NameOf(string arn) => arn[(arn.LastIndexOf('/') + 1)..];
 
     /// <summary>Returns all policies that apply to an identity, including those of its groups.</summary>
     private async Task<List<string>> ReadPoliciesAsync(

@@ -35,6 +35,7 @@ internal sealed class KeyPlanner(DeclarationScope scope, StoredIdentities stored
                         : new DeclaredChange(DeclaredChange.Remove, Subjects.Key(accessKey), [])
                         {
                             Values = KeyValues.Compare(scope.RootId, key, retired),
+                            DeclaredIn = scope.FindSource(key.Origin, Subjects.Key(accessKey)),
                         };
                 plan.Add(Phase.Revocations, change, token =>
                     PutAsync(accessKey, current => current is null ? null : Retire(current), token)
@@ -66,7 +67,7 @@ internal sealed class KeyPlanner(DeclarationScope scope, StoredIdentities stored
         var expiresAt = before.ExpiresAt == after.ExpiresAt ? null : "expires_at";
         var displayName = before.DisplayName == after.DisplayName ? null : "display_name";
         string?[] differences = [secretKey, owner, enabled, keyPolicy, expiresAt, displayName];
-        return differences.OfType<string>().ToArray() is [_, ..] found ? found : ["now declared"];
+        return [.. differences.OfType<string>()];
     }
 
     private static Dictionary<string, string?> SettingsOf(AccountRecord account) =>
@@ -199,16 +200,27 @@ internal sealed class KeyPlanner(DeclarationScope scope, StoredIdentities stored
 
         if (merged != present || !stored.ListedKeys.Contains(wanted.AccessKey))
         {
-            var subject = Subjects.Key(wanted.AccessKey);
-            var values = KeyValues.Compare(scope.RootId, present, merged);
-            var change =
-                present is null ? new DeclaredChange(DeclaredChange.Create, subject, []) { Values = values }
-                : merged == present ? null
-                : new DeclaredChange(DeclaredChange.Update, subject, Compare(present, merged)) { Values = values };
-            plan.Add(Phase.Keys, change, token =>
+            plan.Add(Phase.Keys, DescribeChange(present, merged), token =>
                 PutAsync(wanted.AccessKey, current => Merge(current, wanted, secret), token)
             );
         }
+    }
+
+    private DeclaredChange? DescribeChange(CredentialRecord? present, CredentialRecord merged)
+    {
+        var subject = Subjects.Key(merged.AccessKey);
+        var values = KeyValues.Compare(scope.RootId, present, merged);
+        if (present is null)
+        {
+            return new DeclaredChange(DeclaredChange.Create, subject, []) { Values = values };
+        }
+
+        if (Compare(present, merged) is [_, ..] differences)
+        {
+            return new DeclaredChange(DeclaredChange.Update, subject, differences) { Values = values };
+        }
+
+        return merged == present ? null : plan.Adopt(scope, subject);
     }
 
     private CredentialRecord Merge(CredentialRecord? present, CredentialRecord wanted, string secret)
@@ -263,7 +275,7 @@ internal sealed class KeyPlanner(DeclarationScope scope, StoredIdentities stored
     // No restart disables a pruned key again, so only an operator may enable it. A replaced root key ends even if the file is missing.
     private CredentialRecord Retire(CredentialRecord key)
     {
-        if (!scope.Removes(key.Origin) || (stored.IsFileMissing && !key.IsStoreRoot))
+        if (!scope.Removes(key) || (stored.IsFileMissing && !key.IsStoreRoot))
         {
             return key;
         }

@@ -14,16 +14,20 @@ internal static class RemainingAccess
         DeclarationPlan plan
     )
     {
-        List<(string Subject, CredentialOrigin Origin)> entries =
+        List<(string Label, string Subject, CredentialOrigin Origin)> entries =
         [
             .. keys.Select(key =>
-                ($"{Subjects.Key(key.AccessKey)} of {Subjects.OwnerOf(scope.RootId, key)}", key.Origin)
+                (
+                    $"{Subjects.Key(key.AccessKey)} of {Subjects.OwnerOf(scope.RootId, key)}",
+                    Subjects.Key(key.AccessKey),
+                    key.Origin
+                )
             ),
-            .. stored.Kept,
+            .. stored.Kept.Select(entry => (entry.Subject, entry.Subject, entry.Origin)),
         ];
         string[] configured =
         [
-            .. entries.Where(entry => entry.Origin == CredentialOrigin.Configuration).Select(entry => entry.Subject),
+            .. entries.Where(entry => entry.Origin == CredentialOrigin.Configuration).Select(entry => entry.Label),
         ];
         if (stored.IsFileMissing && configured.Length > 0)
         {
@@ -39,23 +43,40 @@ internal static class RemainingAccess
             return;
         }
 
-        foreach (
-            var (subject, _) in entries.Where(entry =>
-                entry.Origin == CredentialOrigin.Applied || scope.IsServerConfiguration
-            )
-        )
+        var bySource = entries.ToLookup(
+            entry => FindOtherSource(scope, entry.Origin, entry.Subject),
+            StringComparer.Ordinal
+        );
+        foreach (var (label, subject, origin) in bySource[null])
         {
             plan.Notes.Add(
-                $"The {subject} stays in force, although the file does not have it. To end it, apply the complete file with --prune."
+                $"The {label} stays in force, although the file does not have it. {Advise(scope, origin, subject)}"
             );
         }
 
-        if (!scope.IsServerConfiguration && configured.Length > 0)
+        foreach (var source in bySource.Where(source => source.Key is not null))
         {
-            plan.Notes.Add(
-                "These entries of the server's configuration stay in force, although the file does not have them: "
-                    + $"{Subjects.Abbreviate(configured)}. To end them, remove them from that configuration, and restart or apply it with --prune."
-            );
+            var labels = Subjects.Abbreviate([.. source.Select(entry => entry.Label)]);
+            plan.Notes.Add($"These entries are declared in {source.Key}, and stay in force: {labels}.");
         }
+    }
+
+    /// <summary>Returns a sentence with the way to end an entry. It never advises removing the entry of another file.</summary>
+    public static string Advise(DeclarationScope scope, CredentialOrigin origin, string subject)
+    {
+        if (FindOtherSource(scope, origin, subject) is { } source)
+        {
+            return $"It is declared in {source}.";
+        }
+
+        return scope.IsOwn(origin, subject)
+            ? "To end it, apply this file with --prune-own."
+            : "The store has no record of its file. Apply that file again, or end the entry by applying the complete file with --prune.";
+    }
+
+    private static string? FindOtherSource(DeclarationScope scope, CredentialOrigin origin, string subject)
+    {
+        var isConfigured = origin == CredentialOrigin.Configuration && !scope.IsServerConfiguration;
+        return isConfigured ? scope.FindSource(origin, subject) : scope.FindOtherSource(subject);
     }
 }

@@ -197,6 +197,7 @@ internal sealed class RemovalPlanner(
             var change = new DeclaredChange(DeclaredChange.Remove, subject, [])
             {
                 Values = DescribeRemoval(identity, holders),
+                DeclaredIn = scope.FindSource(identity.Origin, subject),
             };
             plan.Add(phase, change, token =>
                 ReviseAsync(identity, record => record.Kind == IdentityKind.User ? Release(record) : null, token)
@@ -219,6 +220,7 @@ internal sealed class RemovalPlanner(
             var change = new DeclaredChange(DeclaredChange.Update, subject, ["only Deny statements remain"])
             {
                 Values = IdentityValues.CompareNarrowed(identity, remnant with { AttachedPolicies = [] }),
+                DeclaredIn = scope.FindSource(identity.Origin, subject),
             };
             plan.Add(phase, change, token =>
                 ReviseAsync(

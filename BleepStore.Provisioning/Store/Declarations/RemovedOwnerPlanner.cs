@@ -45,13 +45,14 @@ internal sealed class RemovedOwnerPlanner(
             plan.Add(Phase.RemovedUsers, change: null, token => removal.DisableAsync(owners, revoked, token));
         }
 
-        foreach (var (owner, subject) in removed.Where(entry => !stored.Removed.ContainsKey(entry.Key)))
+        foreach (var (owner, (subject, origin)) in removed.Where(entry => !stored.Removed.ContainsKey(entry.Key)))
         {
             var isAccount = owner.Kind == IdentityKind.AccountRoot;
             var roles = isAccount ? await _accounts.DescribeRolesAsync(owner.Account, cancellationToken) : [];
             var change = new DeclaredChange(DeclaredChange.Remove, subject, [])
             {
                 Values = [.. DescribeKeys(owner), .. roles],
+                DeclaredIn = scope.FindSource(origin, subject),
             };
             plan.Add(Phase.Definitions, change, async token =>
                 !isAccount || await ledger.RecordRemovalAsync(owner.Account, token)
@@ -70,13 +71,13 @@ internal sealed class RemovedOwnerPlanner(
 
         // An account that still has a declared key is reported with that key.
         foreach (
-            var (account, _) in InForce(ledger)
-                .Where(entry => !scope.IsStartup && !scope.Removes(entry.Origin) && !KeepsDeclaredKey(entry.Account))
+            var (account, origin) in InForce(ledger)
+                .Where(entry => !scope.IsStartup && !Removes(entry) && !KeepsDeclaredKey(entry.Account))
         )
         {
             plan.Notes.Add(
                 $"The account {account} stays in force with its users and roles, although the file does not have it. "
-                    + "To end it, apply the complete file with --prune."
+                    + RemainingAccess.Advise(scope, origin, Subjects.Account(account))
             );
         }
     }
@@ -92,25 +93,31 @@ internal sealed class RemovedOwnerPlanner(
                 "disabled"
             ));
 
-    /// <summary>Returns the users and accounts that this run should remove, each with its name for a report.</summary>
-    private Dictionary<IdentityKey, string> FindUndeclared(RemovedUserKeys removal, DeclaredAccountLedger ledger)
+    /// <summary>Returns the users and accounts that this run should remove, each with its name and origin for a report.</summary>
+    private Dictionary<IdentityKey, (string Subject, CredentialOrigin Origin)> FindUndeclared(
+        RemovedUserKeys removal,
+        DeclaredAccountLedger ledger
+    )
     {
         HashSet<IdentityKey> declared = [.. scope.Identities.Keys, .. scope.Accounts.Select(RemovedUserKeys.RootOf)];
-        var owners = new Dictionary<IdentityKey, string>();
+        var owners = new Dictionary<IdentityKey, (string, CredentialOrigin)>();
         foreach (
             var key in keys.Where(key => removal.AwaitsRemoval(key) && !declared.Contains(RemovedUserKeys.OwnerOf(key)))
         )
         {
-            owners.TryAdd(RemovedUserKeys.OwnerOf(key), Subjects.OwnerOf(scope.RootId, key));
+            owners.TryAdd(RemovedUserKeys.OwnerOf(key), (Subjects.OwnerOf(scope.RootId, key), key.Origin));
         }
 
-        foreach (var (account, _) in InForce(ledger).Where(entry => scope.Removes(entry.Origin)))
+        foreach (var (account, origin) in InForce(ledger).Where(Removes))
         {
-            owners.TryAdd(RemovedUserKeys.RootOf(account), Subjects.Account(account));
+            owners.TryAdd(RemovedUserKeys.RootOf(account), (Subjects.Account(account), origin));
         }
 
         return owners;
     }
+
+    private bool Removes((string Account, CredentialOrigin Origin) entry) =>
+        scope.Removes(entry.Origin, Subjects.Account(entry.Account));
 
     // A server of an earlier release removes an account without updating the ledger.
     private IEnumerable<(string Account, CredentialOrigin Origin)> InForce(DeclaredAccountLedger ledger) =>

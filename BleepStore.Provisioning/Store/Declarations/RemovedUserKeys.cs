@@ -28,7 +28,8 @@ internal sealed class RemovedUserKeys(
     /// from the admin API.
     /// </remarks>
     public bool AwaitsRemoval(CredentialRecord key) =>
-        scope.Removes(key.Origin)
+        scope.Removes(key)
+        && (scope.Prunes != Pruning.Own || scope.FindOtherSource(Subjects.OwnerOf(scope.RootId, key)) is null)
         && key
             is { IsStoreRoot: false, DisabledBy: < KeyAuthority.Configuration }
                 and not { IsAccountRoot: true, Active: false, DisabledBy: KeyAuthority.None };
@@ -58,7 +59,7 @@ internal sealed class RemovedUserKeys(
         await ReplaceAllAsync(
             key => owners.Contains(OwnerOf(key)),
             key =>
-                scope.Removes(key.Origin) && key is { Active: false, DisabledBy: < KeyAuthority.Configuration }
+                scope.Removes(key) && key is { Active: false, DisabledBy: < KeyAuthority.Configuration }
                     ? key with
                     {
                         DisabledBy = revoked.Contains(key.AccessKey)
@@ -105,7 +106,7 @@ internal sealed class RemovedUserKeys(
                 After = change(key),
             };
             var isDone = await scope.Metadata.ExecuteAsync(command, cancellationToken) == IdentityStatus.Done;
-            if (isDone && key is { Active: true, Origin: var origin } && !scope.Removes(origin))
+            if (isDone && key.Active && !scope.Removes(key))
             {
                 onDisabled?.Invoke(key);
             }

@@ -50,7 +50,7 @@ internal sealed record RestartEffects(DeclaredChange[] Changes, string[] Warning
         string[] pending = keepsRoot ? [] : [Subjects.Key(next.Auth.AccessKey), Subjects.Key(running.Auth.AccessKey)];
         var changes = plan
             .Changes.Where(change => !pending.Contains(change.Subject, StringComparer.Ordinal))
-            .OrderByDescending(change => change.WidensAccess || change.DeletesData);
+            .OrderByDescending(change => change.WidensAccess || change.DeletesData || change.IsDangerous);
         return new RestartEffects([.. changes], [.. plan.Warnings]);
     }
 

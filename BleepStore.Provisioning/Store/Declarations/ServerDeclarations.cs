@@ -18,7 +18,7 @@ internal sealed class ServerDeclarations(
 {
     public const string Applied = "a file given to 'config apply'";
 
-    private const string OutsideFile = "the server's environment or flags";
+    public const string OutsideFile = "the server's environment or flags";
 
     private volatile Snapshot _current = new(
         started,
@@ -26,12 +26,18 @@ internal sealed class ServerDeclarations(
         SourcesOf(started, root.Id)
     );
 
+    private volatile BleepStoreOptions? _applied;
+
     public string RootId => root.Id;
 
     public bool HasEntries => _current.Sources.Count > 0;
 
     /// <summary>The options with which the server has started.</summary>
     public BleepStoreOptions Started => started;
+
+    /// <summary>The versions of the configuration whose entries the next start will manage: at startup, as last applied, and on disk.</summary>
+    public BleepStoreOptions[] Versions =>
+        [.. new[] { started, _applied, _current.Options }.OfType<BleepStoreOptions>()];
 
     private RestartInputs? Inputs => started.IsFromPipe ? null : inputs;
 
@@ -80,6 +86,9 @@ internal sealed class ServerDeclarations(
         return _current;
     }
 
+    /// <summary>Notes that <c>config apply</c> has applied the server's own file, perhaps with variables that this process lacks.</summary>
+    public void NoteApplied(BleepStoreOptions options) => _applied = options;
+
     /// <summary>Describes a change that a restart would make, in a sentence that names the file.</summary>
     public string Describe(DeclaredChange change)
     {
@@ -97,7 +106,8 @@ internal sealed class ServerDeclarations(
             { DeletesData: true } => " This can delete data.",
             _ => "",
         };
-        return $"A restart would {change.Action} {change.Summarize()}, {reason}.{risk}";
+        var dangers = string.Concat(change.ListDangers().Select(danger => $" This is dangerous: {danger}."));
+        return $"A restart would {change.Action} {change.Summarize()}, {reason}.{risk}{dangers}";
     }
 
     /// <summary>Returns where the server's configuration declares a subject, or null.</summary>

@@ -114,7 +114,7 @@ internal sealed class StoredIdentities
         {
             Declared[key] = record;
         }
-        else if (!IsFileMissing && scope.Removes(record.Origin))
+        else if (!IsFileMissing && scope.Removes(record.Origin, scope.Describe(record)))
         {
             Removed[key] = record;
         }

@@ -5,11 +5,14 @@ namespace BleepStore.Provisioning.Store.Declarations;
 /// <summary>Names the things that can be declared, as plans, logs and warnings show them.</summary>
 internal static class Subjects
 {
+    private const string BucketPrefix = "bucket ";
     private const string RulesPrefix = "replication of ";
 
     public static string Account(string id) => $"account {id}";
 
-    public static string Bucket(string name) => $"bucket {name}";
+    public static string Bucket(string name) => BucketPrefix + name;
+
+    public static bool IsBucket(string subject) => subject.StartsWith(BucketPrefix, StringComparison.Ordinal);
 
     public static string Replication(string bucket) => RulesPrefix + Bucket(bucket);
 

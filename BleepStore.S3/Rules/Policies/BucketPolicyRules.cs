@@ -14,18 +14,30 @@ internal static class BucketPolicyRules
     /// <exception cref="PolicyException">The policy is invalid. The message matches S3's.</exception>
     public static void Check(PolicyDocument document, string bucket)
     {
-        foreach (var statement in document.Statements)
+        foreach (var (index, statement) in document.Statements.Index())
         {
-            var targets = ActionTarget.None;
-            foreach (var resource in statement.Resources?.Patterns ?? [])
+            var place = new PolicyPlace(index, Token: null);
+            try
             {
-                var target = TargetOf(resource, bucket);
-                targets |=
-                    target != ActionTarget.None ? target : throw new PolicyException("Policy has invalid resource");
-            }
+                var targets = ActionTarget.None;
+                foreach (var resource in statement.Resources?.Patterns ?? [])
+                {
+                    place = place with { Token = resource.Source };
+                    var target = TargetOf(resource, bucket);
+                    targets |=
+                        target != ActionTarget.None ? target : throw new PolicyException("Policy has invalid resource");
+                }
 
-            CheckActions(statement, targets);
-            CheckConditions(statement);
+                place = place with { Token = "Action" };
+                CheckActions(statement, targets);
+                place = place with { Token = "Condition" };
+                CheckConditions(statement);
+            }
+            catch (PolicyException e)
+            {
+                e.Place = place;
+                throw;
+            }
         }
     }
 

@@ -37,6 +37,11 @@ internal static class PolicyParser
             // InvalidOperationException is thrown for an unpaired surrogate in a string.
             throw validator.InvalidJson(e);
         }
+        catch (PolicyException e)
+        {
+            e.Place = validator.Place;
+            throw;
+        }
     }
 
     private static PolicyDocument ReadDocument(JsonElement root, PolicyValidator validator)
@@ -48,6 +53,7 @@ internal static class PolicyParser
             throw validator.InvalidVersion();
         }
 
+        validator.MoveTo("Statement");
         if (!root.TryGetProperty("Statement", out var statement))
         {
             throw validator.Missing("Statement");
@@ -63,17 +69,24 @@ internal static class PolicyParser
         }
 
         var statements = elements
-            .Select(element => ReadStatement(element, validator, version == CurrentVersion))
+            .Select((element, index) => ReadStatement(element, index, validator, version == CurrentVersion))
             .ToImmutableArray();
         validator.CheckSids(statements.Select(item => item.Sid));
+        validator.Place = default;
         return new PolicyDocument(FindText(root, "Id", validator), statements)
         {
             IsCurrentVersion = version == CurrentVersion,
         };
     }
 
-    private static PolicyStatement ReadStatement(JsonElement element, PolicyValidator validator, bool withVariables)
+    private static PolicyStatement ReadStatement(
+        JsonElement element,
+        int index,
+        PolicyValidator validator,
+        bool withVariables
+    )
     {
+        validator.Place = new PolicyPlace(index, Token: null);
         if (element.ValueKind != JsonValueKind.Object)
         {
             throw validator.Syntax("A statement", "an object", element);
@@ -98,6 +111,7 @@ internal static class PolicyParser
             "Deny" => PolicyEffect.Deny,
             var other => throw validator.InvalidEffect(other),
         };
+        validator.MoveTo(element.TryGetProperty("NotPrincipal", out _) ? "NotPrincipal" : "Principal");
         var principals = PrincipalReader.Read(element, validator);
         if (effect == PolicyEffect.Allow && principals is { IsNegated: true })
         {
@@ -121,6 +135,7 @@ internal static class PolicyParser
             ?? throw validator.Missing("Action");
         foreach (var text in texts)
         {
+            validator.MoveTo(text);
             validator.CheckAction(text);
         }
 
@@ -148,6 +163,7 @@ internal static class PolicyParser
 
         foreach (var text in found.Texts)
         {
+            validator.MoveTo(text);
             validator.CheckResource(text);
         }
 
@@ -169,13 +185,16 @@ internal static class PolicyParser
             return [];
         }
 
+        validator.MoveTo("Condition");
         var conditions = ImmutableArray.CreateBuilder<PolicyCondition>();
         foreach (var named in Properties(condition, validator))
         {
             var name = named.Name;
+            validator.MoveTo(name);
             var op = ConditionOperator.Find(name) ?? throw validator.InvalidOperator(name);
             foreach (var key in Properties(named.Value, validator))
             {
+                validator.MoveTo(key.Name);
                 var normalized = ConditionKey.Normalize(key.Name);
                 validator.CheckConditionKey(normalized);
                 var values = ReadValues(key.Value, validator)
@@ -220,6 +239,7 @@ internal static class PolicyParser
     {
         var hasPlain = statement.TryGetProperty(name, out var plain);
         var hasNegated = statement.TryGetProperty(negated, out var not);
+        validator.MoveTo(hasNegated ? negated : name);
         return (hasPlain, hasNegated) switch
         {
             (true, true) => throw validator.Syntax($"A statement cannot have both {name} and {negated}."),
@@ -246,10 +266,18 @@ internal static class PolicyParser
             : [.. items.Select(item => item.GetString() ?? "")];
     }
 
-    private static string? FindText(JsonElement element, string name, PolicyValidator validator) =>
-        !element.TryGetProperty(name, out var found) ? null
-        : found.ValueKind == JsonValueKind.String ? found.GetString()
-        : throw validator.Syntax(name, "a string", found);
+    private static string? FindText(JsonElement element, string name, PolicyValidator validator)
+    {
+        validator.MoveTo(name);
+        if (!element.TryGetProperty(name, out var found))
+        {
+            return null;
+        }
+
+        return found.ValueKind == JsonValueKind.String
+            ? found.GetString()
+            : throw validator.Syntax(name, "a string", found);
+    }
 
     private static JsonElement.ObjectEnumerator Properties(JsonElement element, PolicyValidator validator) =>
         element.ValueKind == JsonValueKind.Object
@@ -262,6 +290,7 @@ internal static class PolicyParser
         {
             if (!known.Contains(property.Name))
             {
+                validator.MoveTo(property.Name);
                 throw validator.UnknownField(property.Name);
             }
         }

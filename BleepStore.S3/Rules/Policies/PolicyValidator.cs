@@ -14,6 +14,12 @@ internal sealed class PolicyValidator(PolicyKind kind)
     /// <summary>True if the policy was validated when it was saved. Its actions and condition values are then not checked again.</summary>
     public bool IsStored { get; init; }
 
+    /// <summary>The part of the document that is being validated.</summary>
+    public PolicyPlace Place { get; set; }
+
+    /// <summary>Moves <see cref="Place"/> within the current statement.</summary>
+    public void MoveTo(string? token) => Place = Place with { Token = token };
+
     public PolicyException NotAnObject()
     {
         const string message = "Policies must be valid JSON and the first byte must be '{'";
@@ -138,6 +144,7 @@ internal sealed class PolicyValidator(PolicyKind kind)
         var seen = new HashSet<string>(StringComparer.Ordinal);
         foreach (var sid in sids.Where(sid => !string.IsNullOrEmpty(sid)).OfType<string>())
         {
+            Place = new PolicyPlace(Statement: null, sid);
             if (!_isBucket && !sid.All(char.IsAsciiLetterOrDigit))
             {
                 throw new PolicyException(

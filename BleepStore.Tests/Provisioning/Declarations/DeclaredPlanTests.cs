@@ -1,4 +1,5 @@
 using BleepStore.Cli.Declarations;
+using BleepStore.Configuration;
 using BleepStore.Metadata;
 using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Rules.Configurations;
@@ -60,9 +61,8 @@ public sealed class DeclaredPlanTests : IAsyncDisposable
         );
         var plan = await _site.RunAsync(6, "config", "apply", wider, "--dry-run", "--exit-code");
 
-        plan.ShouldContain(
-            """lifecycle rule old: {ID: old, Filter: {Prefix: "tmp/"}, Status: Enabled, Expiration: {Days: 30}} -> {ID: old, Filter: {"""
-        );
+        plan.ShouldContain("- Expiration.Days: 30\n      + Expiration.Date: ");
+        plan.ShouldNotContain("Status");
         plan.ShouldContain("[can delete data]\n      affects 3 objects, 1 noncurrent version; 3 already due\n");
         await _site.RunAsync(2, "config", "apply", wider, "--exit-code");
         await _site.RunAsync(0, "config", "apply", _site.Join("applied.yaml"), "--dry-run", "--exit-code");
@@ -126,6 +126,81 @@ public sealed class DeclaredPlanTests : IAsyncDisposable
                 replication: {targets: [{name: far, url: 'http://127.0.0.1:1', access_key: key, secret_key: {{secret}} }]}
                 server: {buckets: [{name: site, public_read: {{isPublic}} }]}
                 """;
+    }
+
+    [Theory]
+    [InlineData("encryption: none", "the bucket no longer encrypts new objects")]
+    [InlineData("default_retention: {mode: compliance, years: 10}", "nobody can delete new objects")]
+    [InlineData("default_retention: {mode: governance, years: 10}", null)]
+    public async Task A_plan_marks_dangerous_changes(string setting, string? danger)
+    {
+        await _site.StartAsync();
+        (await _site.ApplyAsync("server: {buckets: [{name: files, encryption: sse-s3}]}")).ShouldNotContain(
+            "dangerous"
+        );
+
+        var plan = await _site.ApplyAsync($"server: {{buckets: [{{name: files, {setting}}}]}}", "--dry-run");
+
+        plan.Contains($"[dangerous: {danger}", StringComparison.Ordinal).ShouldBe(danger is not null, plan);
+        plan.Contains("changes that are dangerous: bucket files", StringComparison.Ordinal)
+            .ShouldBe(danger is not null, plan);
+    }
+
+    [Theory]
+    [InlineData("\"Effect\": \"Deny\"", "\"Efect\": \"Deny\"", 7)]
+    [InlineData("\"Deny\"", "\"Never\"", 7)]
+    [InlineData("\"s3:PutObject\"", "\"PutObject\"", 10)]
+    [InlineData("\"arn:aws:s3:::files/b\"", "\"files\"", 12)]
+    [InlineData("\"Effect\": \"Deny\",", "", 6)]
+    public async Task An_error_in_a_policy_names_its_file_and_line(string old, string replacement, int line)
+    {
+        var policy = """
+
+            {
+              "Version": "2012-10-17",
+              "Statement": [
+                {"Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::files/a"},
+                {
+                  "Effect": "Deny",
+                  "Action": [
+                    "s3:GetObject",
+                    "s3:PutObject"
+                  ],
+                  "Resource": "arn:aws:s3:::files/b"
+                }
+              ]
+            }
+            """.Replace(old, replacement, StringComparison.Ordinal);
+        var file = _site.Write("policy.json", policy);
+        var indented = policy.Replace("\n", "\n        ", StringComparison.Ordinal);
+        const string Entry = "auth:\n  policies:\n    - name: a\n      document:";
+        await _site.StartAsync();
+
+        (await ApplyAsync($"{Entry} {file}")).ShouldContain($"(at {file}:{line})");
+        (await ApplyAsync($"{Entry}{indented}")).ShouldContain($"(at bad.yaml:{line + 3})");
+        (await ApplyAsync($"{Entry} |{indented}")).ShouldContain($"(at bad.yaml:{line + 3})");
+        (
+            await Should.ThrowAsync<ConfigurationException>(() => _site.StartAsync($"{Entry} {file}"))
+        ).Message.ShouldContain($"(at {file}:{line})");
+
+        Task<string> ApplyAsync(string yaml) => _site.RunAsync(2, "config", "apply", _site.Write("bad.yaml", yaml));
+    }
+
+    [Theory]
+    [InlineData("\n{\"Statement\": [\n{\"Effect\" \"Allow\"}]}", 3)]
+    [InlineData(
+        "{\"Statement\": {\n\t\"Effect\": \"Allow\", \"Principal\": \"*\", \"Action\": \"s3:*\",\n\t\"Resource\": \"arn:aws:s3:::other\"}}",
+        3
+    )]
+    public async Task An_error_in_a_bucket_policy_names_its_file_and_line(string policy, int line)
+    {
+        var file = _site.Write("policy.json", policy);
+
+        var error = await Should.ThrowAsync<ConfigurationException>(() =>
+            _site.StartAsync($"server: {{buckets: [{{name: files, policy: {file}}}]}}")
+        );
+
+        error.Message.ShouldContain($"(at {file}:{line})");
     }
 
     [Fact]

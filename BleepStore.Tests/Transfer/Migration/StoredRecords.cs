@@ -244,6 +244,12 @@ internal static class StoredRecords
             "It only informs plans, and refers to bucket IDs.",
             "DeclaredBucketLedger Prefix"
         ),
+        new(
+            "declaration.file/",
+            StoreMoves.None,
+            "The next apply of each file records it again. Until then, only a full prune removes its entries.",
+            "DeclaredFileLedger Prefix"
+        ),
         new("declaration.rollout", StoreMoves.None, OfDatabase, "DeclarationRollout Property"),
         new("cluster/members", StoreMoves.None, OfDatabase, "MemberTable Property"),
         new(
