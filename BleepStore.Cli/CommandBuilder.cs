@@ -17,7 +17,7 @@ internal sealed class CommandBuilder(
     private readonly CommonOptions _common = new();
 
     public Option<string?> AdminUrl { get; } =
-        new("--url") { Description = "Admin API URL (default: from the configuration)", HelpName = "URL" };
+        new("--url") { Description = "Admin API URL (default: the server on this host)", HelpName = "URL" };
 
     public IReadOnlyDictionary<string, string> Environment => environment;
 
@@ -68,15 +68,37 @@ internal sealed class CommandBuilder(
             return await action(parsed, options, cancellationToken);
         });
 
+    /// <summary>Creates a command that talks to a running server. Adds <paramref name="url"/>, <c>--config</c> and <c>--data</c>.</summary>
+    public Command CreateConnected(
+        string name,
+        string description,
+        IEnumerable<Symbol> symbols,
+        Option<string?> url,
+        Func<ParseResult, ServerTarget, CancellationToken, Task<int>> action
+    ) => Create(name, description, [.. symbols, url, .. _common.All], async (parsed, cancellationToken) =>
+        {
+            var file = _common.GetConfigFile(parsed);
+            var flags = _common.GetOverrides(parsed);
+            var target = await ServerTarget.FindAsync(
+                file,
+                flags,
+                parsed.GetValue(url),
+                environment,
+                errors,
+                cancellationToken
+            );
+            return await action(parsed, target, cancellationToken);
+        });
+
     /// <summary>Creates a command that calls the admin API of a running server. Adds <c>--url</c>, <c>--config</c> and <c>--data</c>.</summary>
     public Command CreateAdmin(
         string name,
         string description,
         IEnumerable<Symbol> symbols,
         Func<ParseResult, AdminClient, CancellationToken, Task<int>> action
-    ) => CreateConfigured(name, description, [.. symbols, AdminUrl], async (parsed, options, cancellationToken) =>
+    ) => CreateConnected(name, description, symbols, AdminUrl, async (parsed, target, cancellationToken) =>
         {
-            using var client = new AdminClient(options, parsed.GetValue(AdminUrl), warnings: errors);
+            using var client = await target.ConnectAsync(errors, cancellationToken);
             return await action(parsed, client, cancellationToken);
         });
 

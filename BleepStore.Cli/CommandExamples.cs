@@ -11,9 +11,12 @@ internal static class CommandExamples
     public static readonly string[] All =
     [
         "serve /srv/bleepstore --port 9000",
+        "status --config /etc/bleepstore/bleepstore.yaml",
+        "check",
         "serve /mnt/disk1 /mnt/disk2 /mnt/disk3",
         "server /data --console-address :9001",
-        "status --config /etc/bleepstore/bleepstore.yaml",
+        "check --deep --rate 50MiB",
+        "check /srv/bleepstore --repair",
         "trace --errors",
         "trace --bucket photos --user ann --slower-than 250ms",
         "restart check --config /etc/bleepstore/bleepstore.yaml",

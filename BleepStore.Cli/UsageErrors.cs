@@ -263,7 +263,7 @@ internal static class UsageErrors
     private static string Format(string? suggestion) => suggestion is null ? "." : $"; did you mean {suggestion}?";
 
     private static string ListCommands(Command command) =>
-        $"Available commands: {string.Join(", ", command.Subcommands.Select(subcommand => subcommand.Name))}";
+        $"Available commands: {string.Join(", ", command.Subcommands.Select(subcommand => subcommand.Name).Except(RootHelp.Replaced))}";
 
     private static IEnumerable<string> Path(SymbolResult? result) =>
         result is CommandResult command

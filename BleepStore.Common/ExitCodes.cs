@@ -21,7 +21,7 @@ internal static class ExitCodes
     /// </summary>
     public const int StoreUnavailable = 4;
 
-    /// <summary>A check, such as fsck or scrub, found unrepaired corruption, or could not read the metadata or a disk.</summary>
+    /// <summary>A check found unrepaired corruption, or could not read the metadata or a disk.</summary>
     public const int DamageFound = 5;
 
     /// <summary><c>config apply --dry-run --exit-code</c> found differences.</summary>
@@ -36,7 +36,7 @@ internal static class ExitCodes
     public const string Help = """
         Exit codes:
           0   success
-          1   unexpected error, or the server rejected the request
+          1   unexpected error, the server rejected the request, or a check skipped something
           2   invalid command line or configuration
           3   cannot bind a listen address
           4   cannot open the store (in use, corrupt, newer format, metadata and storage do not match, WAL missing, or root key missing)

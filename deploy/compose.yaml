@@ -15,7 +15,7 @@ services:
     volumes:
       - data:/app/data
     healthcheck:
-      test: [CMD, bleepstore, health]
+      test: [CMD, bleepstore, health]   # finds the server through /dev/shm, even if the configuration is broken
       interval: 15s
       timeout: 15s
       start_period: 30s

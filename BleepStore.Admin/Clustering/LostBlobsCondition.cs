@@ -14,6 +14,6 @@ internal sealed class LostBlobsCondition(PoolObjectStorage pool) : IHealthCondit
     public string? FindProblem() =>
         pool.Status.Lost.Blobs is > 0 and var count
             ? $"{count} blobs have too few intact shards to be restored. "
-                + "Check that all storage disks are mounted, then run POST /admin/fsck to list the affected objects."
+                + "Check that all storage disks are mounted, then run 'bleepstore check' to list the affected objects."
             : null;
 }

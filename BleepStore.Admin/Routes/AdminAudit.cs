@@ -30,6 +30,7 @@ internal static class AdminAudit
         "force",
         "rate",
         "disk",
+        "node",
         "keep_after",
         "user",
         "group",

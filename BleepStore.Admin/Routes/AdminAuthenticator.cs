@@ -10,8 +10,8 @@ using BleepStore.S3.Wire.Protocol;
 namespace BleepStore.Admin.Routes;
 
 /// <summary>
-/// Authenticates admin API requests. A request must either carry the admin bearer token or have a SigV4 Authorization header signed with
-/// the root credentials. The client is not told what is wrong with its credentials.
+/// Authenticates admin API requests. A request must come from a local command, carry the admin bearer token, or have a SigV4 Authorization
+/// header signed with the root credentials. The client is not told what is wrong with its credentials.
 /// </summary>
 internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, BleepStoreOptions options)
 {
@@ -35,6 +35,14 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
         CancellationToken cancellationToken
     )
     {
+        if (request.IsLocalCommand)
+        {
+            record.Principal = "local command";
+
+            // The credential ends with the process.
+            return new Administrator(new PayloadMode.Unsigned(), _ => ValueTask.CompletedTask);
+        }
+
         if (request.Headers.Authorization is not [{ } authorization])
         {
             return null;

@@ -1,4 +1,5 @@
 using BleepStore.Admin.Accounts;
+using BleepStore.Admin.Local;
 using BleepStore.Admin.Observability;
 using BleepStore.Admin.Observability.Metrics;
 using BleepStore.Minio;
@@ -12,6 +13,7 @@ internal static class AdminRegistration
     public static IServiceCollection AddAdmin(this IServiceCollection services, bool hasMetrics)
     {
         services.AddSingleton<AdminAuthenticator>();
+        services.AddSingleton<LocalAccess>();
         services.AddSingleton<AdminPipeline>();
         services.AddSingleton<CredentialStore>();
         services.AddSingleton<IAdminRoutes, RestoreRoutes>();
@@ -28,6 +30,8 @@ internal static class AdminRegistration
         services.AddSingleton<TierReporter>();
         services.AddSingleton<IAdminRoutes, TierRoutes>();
         services.AddSingleton<IAdminRoutes, CredentialRoutes>();
+        services.AddSingleton<NodeScrubs>();
+        services.AddHostedService(provider => provider.GetRequiredService<NodeScrubs>());
         services.AddSingleton<IAdminRoutes, IntegrityRoutes>();
         services.AddSingleton<IAdminRoutes, StorageRoutes>();
         services.AddSingleton<IAdminRoutes, StorageSummaryRoutes>();

@@ -5,18 +5,22 @@ namespace BleepStore.Admin.Routes;
 
 /// <summary>
 /// The <c>/admin/scrub</c> and <c>/admin/fsck</c> routes. Scrub verifies all object data, and fsck checks metadata and object data for consistency.
-/// POST starts a check, GET returns its status, and DELETE stops it.
+/// POST starts a check, GET returns its status, and DELETE stops it. With <c>node</c>, a scrub request goes to another node.
 /// </summary>
-internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions options) : IAdminRoutes
+internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions options, NodeScrubs nodes) : IAdminRoutes
 {
+    public const string ScopePath = "/admin/check-scope";
+    public const string ScrubRunning = "A scrub is already running.";
+
     public IEnumerable<AdminRoute> Routes =>
         [
             new("POST", "/admin/scrub", StartScrubAsync),
-            new("GET", "/admin/scrub", (_, _) => ValueTask.FromResult(AdminResponse.Ok(ViewScrub()))),
+            new("GET", "/admin/scrub", ViewScrubAsync),
             new("DELETE", "/admin/scrub", StopScrubAsync),
             new("POST", "/admin/fsck", StartFsckAsync),
             new("GET", "/admin/fsck", (_, _) => ValueTask.FromResult(AdminResponse.Ok(View(checks.Fsck.Run)))),
             new("DELETE", "/admin/fsck", StopFsckAsync),
+            new("GET", ScopePath, ViewScopeAsync),
         ];
 
     private ValueTask<AdminResponse> StartScrubAsync(AdminRequest request, CancellationToken cancellationToken)
@@ -31,6 +35,12 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
             );
         }
 
+        if (request.Query("node") is { } node)
+        {
+            long? given = request.Query("rate") is null ? null : rate;
+            return nodes.SendAsync(node, HttpMethod.Post, given, request.Flag("checksums"), cancellationToken);
+        }
+
         var started = checks.TryStartScrub(
             rate,
             request.Flag("checksums"),
@@ -38,14 +48,28 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
             request.Flag("tiers")
         );
         return ValueTask.FromResult(
-            started is null
-                ? AdminResponse.Conflict("A scrub is already running.")
-                : AdminResponse.Accepted(ViewScrub())
+            started is null ? AdminResponse.Conflict(ScrubRunning) : AdminResponse.Accepted(ViewScrub())
         );
+    }
+
+    private ValueTask<AdminResponse> ViewScrubAsync(AdminRequest request, CancellationToken cancellationToken) =>
+        request.Query("node") is { } node
+            ? nodes.SendAsync(node, HttpMethod.Get, rate: null, withChecksums: false, cancellationToken)
+            : ValueTask.FromResult(AdminResponse.Ok(ViewScrub()));
+
+    private async ValueTask<AdminResponse> ViewScopeAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        var others = await nodes.ListAsync(cancellationToken);
+        return AdminResponse.Ok(new ScopeView([.. others.Select(peer => peer.Id)], checks.OfflineDisks));
     }
 
     private async ValueTask<AdminResponse> StopScrubAsync(AdminRequest request, CancellationToken cancellationToken)
     {
+        if (request.Query("node") is { } node)
+        {
+            return await nodes.SendAsync(node, HttpMethod.Delete, rate: null, withChecksums: false, cancellationToken);
+        }
+
         await checks.Scrub.StopAsync();
         return AdminResponse.Ok(ViewScrub());
     }
@@ -72,6 +96,10 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
     /// <param name="ScrubbedUpTo">The ID of a blob (a stored piece of object data). An interrupted scrub resumes after this blob.</param>
     /// <param name="LastScrubbed">The time of the last completed scrub.</param>
     internal sealed record ScrubView(object Scrub, string? ScrubbedUpTo, DateTimeOffset? LastScrubbed);
+
+    /// <summary>What a check on this server alone does not cover.</summary>
+    /// <param name="OtherNodes">The nodes that must scrub their own disks.</param>
+    internal sealed record ScopeView(string[] OtherNodes, string[] OfflineDisks);
 
     internal sealed record IdleView(string State);
 }

@@ -94,7 +94,6 @@ internal static class CommandLineApp
             ServeAsync
         );
         options.AddDirectoryArgument(serve);
-        var checks = new CheckOptions();
         Command[] commands =
         [
             serve,
@@ -103,8 +102,7 @@ internal static class CommandLineApp
             new TraceCommand(cli).Create(),
             new RestartCommand(cli).Create(),
             new ConfigCommand(cli).Create(),
-            CreateCheck("fsck", "Check metadata and object data for consistency.", checks.FsckOptions, checks.ReadFsck),
-            CreateCheck("scrub", "Read and verify all object data.", checks.ScrubCommandOptions, checks.ReadScrub),
+            .. new CheckCommands(cli).All,
             .. new AdminCommands(cli).All,
             new PolicyCommands(cli).Create(),
             new LdapCommands(cli).Create(),
@@ -144,23 +142,6 @@ internal static class CommandLineApp
 
         Task<int> ServeAsync(ParseResult parsed, CancellationToken cancellationToken) =>
             ServeCommand.RunAsync(options.Read(parsed, cli.Environment), cli.Output, cli.Errors, cancellationToken);
-
-        Command CreateCheck(
-            string name,
-            string description,
-            IEnumerable<Option> all,
-            Func<ParseResult, CheckArguments> read
-        )
-        {
-            var online = new OnlineCheck(cli);
-            var command = cli.Create(name, description, [.. all, .. online.Options], (parsed, cancellationToken) =>
-                online.IsRequested(parsed)
-                    ? online.RunAsync(read(parsed), parsed, cancellationToken)
-                    : CheckCommand.RunAsync(read(parsed), cli.Environment, cli.Output, cli.Errors, cancellationToken)
-            );
-            checks.AddDirectoryArgument(command);
-            return command;
-        }
     }
 
     /// <summary>Prints name and version.</summary>
@@ -182,7 +163,16 @@ internal static class CommandLineApp
 
         public override int Invoke(ParseResult parseResult)
         {
-            var result = inner.Invoke(parseResult);
+            var result = ExitCodes.Success;
+            if (parseResult.CommandResult.Command is RootCommand root)
+            {
+                parseResult.InvocationConfiguration.Output.Write(RootHelp.Describe(root));
+            }
+            else
+            {
+                result = inner.Invoke(parseResult);
+            }
+
             parseResult.InvocationConfiguration.Output.Write(
                 CommandExamples.Describe(parseResult.CommandResult.Command)
             );

@@ -1,3 +1,4 @@
+using BleepStore.Admin.Local;
 using BleepStore.Api.Hosting;
 using BleepStore.Cli;
 using BleepStore.Common;
@@ -47,6 +48,8 @@ internal static class ServeCommand
                 token => ServerHost.StartAsync(options, environment, token),
                 signals.Stop
             );
+            var local = server.Services.GetRequiredService<LocalAccess>();
+            local.Publish(server.S3Url.Port, server.AdminUrl?.Port, arguments.Flags, arguments.Environment);
             if (arguments.ReadyFile is { } path)
             {
                 ReadyFile.Write(path, server.S3Url, server.AdminUrl);

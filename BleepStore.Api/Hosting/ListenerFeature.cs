@@ -17,6 +17,9 @@ internal sealed class ListenerFeature(ListenerKind kind, bool isFromProxy) : ICl
 
     public bool IsFromProxy => isFromProxy;
 
+    /// <summary>True once the connection has signed in with the secret of the runtime file.</summary>
+    public bool IsLocalCommand { get; set; }
+
     /// <summary>
     /// True while the pipeline is handling an HTTP/1.1 request. During that time, reads from the connection return body data.
     /// </summary>

@@ -1,4 +1,5 @@
 using BleepStore.Admin.Live;
+using BleepStore.Admin.Local;
 using BleepStore.Admin.Observability;
 using BleepStore.Admin.Routes;
 using BleepStore.Minio;
@@ -24,6 +25,7 @@ internal sealed class RequestDispatcher(
     ConsoleApi consoleApi,
     ReadConsistencySelector reads,
     WrongPortHandler wrongPort,
+    LocalAccess local,
     RestartWarnings restartWarnings,
     MinioEndpoints? minio = null,
     SharedTraceEndpoint? trace = null
@@ -60,6 +62,17 @@ internal sealed class RequestDispatcher(
 
     private async Task DispatchAsync(HttpContext context, ListenerFeature listener)
     {
+        if (listener.Rejection is null && local.TryHandle(context, out var isSignedIn))
+        {
+            listener.IsLocalCommand = isSignedIn;
+            return;
+        }
+
+        if (listener.IsLocalCommand)
+        {
+            context.Features.Set(LocalCommandFeature.Instance);
+        }
+
         forwarded.Resolve(context, listener.IsFromProxy);
         if (listener.Rejection is { } rejection)
         {

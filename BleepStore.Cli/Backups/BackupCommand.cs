@@ -35,13 +35,16 @@ internal static class BackupCommand
     )
     {
         using var signals = new StopSignals(cancellationToken);
-        var options = ConfigurationLoader.Load(arguments.File, environment, arguments.Flags);
+        var server = await arguments.FindServerAsync(environment, cancellationToken);
         var report = new CheckReport(output, errors, arguments.IsJson);
-        if (arguments.Url is not null)
+
+        // A stateless server does not lock its store, so this process can do the work if it has the configuration.
+        if (arguments.Url is not null || server.Local?.Record.StorePath is not null || !server.HasConfiguration)
         {
-            return await new RemoteBackup(options, arguments, report).RunAsync(signals.Stop);
+            return await new RemoteBackup(server, arguments, report).RunAsync(signals.Stop);
         }
 
+        var options = server.GetConfiguration();
         OfflineStore store;
         try
         {
@@ -55,7 +58,7 @@ internal static class BackupCommand
         catch (CommandException reason)
         {
             // The store could not be opened, usually because a server is using it. Ask that server to run the backup.
-            return await new RemoteBackup(options, arguments, report).RunAsync(signals.Stop, reason);
+            return await new RemoteBackup(server, arguments, report).RunAsync(signals.Stop, reason);
         }
 
         await using (store)

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Checks;
+using BleepStore.Cli.Connection;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sources;
@@ -26,7 +27,13 @@ internal sealed record BackupArguments(
     bool IsJson,
     BackupSettings Settings,
     Func<S3Access> Access
-);
+)
+{
+    public Task<ServerTarget> FindServerAsync(
+        IReadOnlyDictionary<string, string> environment,
+        CancellationToken cancellationToken
+    ) => ServerTarget.FindAsync(File, Flags, Url, environment, TextWriter.Null, cancellationToken);
+}
 
 /// <summary>Defines the <c>backup</c> and <c>restore</c> commands.</summary>
 internal sealed class BackupCommands(CommandBuilder cli)
@@ -244,9 +251,8 @@ internal sealed class BackupCommands(CommandBuilder cli)
             DryRun = parsed.GetValue(_dryRun),
         };
         using var signals = new StopSignals(cancellationToken);
-        var options = ConfigurationLoader.Load(arguments.File, cli.Environment, arguments.Flags);
         return await new RemoteBackup(
-            options,
+            await arguments.FindServerAsync(cli.Environment, cancellationToken),
             arguments,
             new CheckReport(cli.Output, cli.Errors, arguments.IsJson)
         ).RestoreAsync(request, cli.Output, signals.Stop);
@@ -269,15 +275,16 @@ internal sealed class BackupCommands(CommandBuilder cli)
             // The commands with --data load the configuration later. The others must not ignore an invalid --config.
             var needsSettings =
                 parsed.GetValue(target) is null || (Find(parsed, _config) is not null && !options.Contains(_data));
-            var configured = needsSettings ? LoadSettings(parsed).Target : null;
+            var needsIdentity = BackupTargets.IsS3(parsed.GetValue(target) ?? "") && !Find(parsed, _managedIdentity);
+            var settings = needsSettings || needsIdentity ? await LoadSettingsAsync(parsed, cancellationToken) : null;
             var name = parsed.GetValue(target)
-                ?? configured
+                ?? settings?.Target
                 ?? throw new ConfigurationException(
                     "TARGET is required. Specify a folder or s3://BUCKET/PREFIX, or set backup.target."
                 );
             try
             {
-                return await run(Read(name, parsed), parsed, cancellationToken);
+                return await run(Read(name, parsed, settings), parsed, cancellationToken);
             }
             catch (Exception e) when (e is BackupTargetException or CloudCredentialsException)
             {
@@ -298,7 +305,7 @@ internal sealed class BackupCommands(CommandBuilder cli)
         });
     }
 
-    private BackupArguments Read(string target, ParseResult parsed)
+    private BackupArguments Read(string target, ParseResult parsed, BackupOptions? settings)
     {
         var rate = 0L;
         if (Find(parsed, _rate) is { } text && !ByteSizes.TryParse(text, out rate))
@@ -338,14 +345,34 @@ internal sealed class BackupCommands(CommandBuilder cli)
                 S3Access.Read(
                     endpoint,
                     region,
-                    Find(parsed, _managedIdentity) || LoadSettings(parsed).UseManagedIdentity,
+                    Find(parsed, _managedIdentity) || settings is { UseManagedIdentity: true },
                     cli.Environment
                 )
         );
     }
 
-    private BackupOptions LoadSettings(ParseResult parsed) =>
-        ConfigurationLoader.Load(Find(parsed, _config), cli.Environment, ReadFlags(parsed)).Backup;
+    // A running server knows its backup settings even if the configuration cannot be loaded.
+    private async Task<BackupOptions> LoadSettingsAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        var file = Find(parsed, _config);
+        var flags = ReadFlags(parsed);
+        try
+        {
+            return ConfigurationLoader.Load(file, cli.Environment, flags).Backup;
+        }
+        catch (ConfigurationException) when (Find(parsed, _url) is null)
+        {
+            var server = await ServerTarget.FindAsync(
+                file,
+                flags,
+                url: null,
+                cli.Environment,
+                TextWriter.Null,
+                cancellationToken
+            );
+            return server.Options.Backup;
+        }
+    }
 
     private Dictionary<string, SourcedValue> ReadFlags(ParseResult parsed) =>
         Find(parsed, _data) is { } data

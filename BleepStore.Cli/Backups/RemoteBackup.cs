@@ -3,7 +3,6 @@ using System.Text.Json;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Checks;
 using BleepStore.Cli.Connection;
-using BleepStore.Configuration;
 using BleepStore.Configuration.Values;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Provisioning.Startup;
@@ -14,7 +13,7 @@ using BleepStore.Transfer.Backups.Targets;
 namespace BleepStore.Cli.Backups;
 
 /// <summary>Runs a backup or bucket restore on a server and displays its progress. Interrupting the command cancels the job.</summary>
-internal sealed class RemoteBackup(BleepStoreOptions options, BackupArguments arguments, CheckReport report)
+internal sealed class RemoteBackup(ServerTarget target, BackupArguments arguments, CheckReport report)
 {
     private const int MaxKeyLength = 1024;
 
@@ -24,7 +23,7 @@ internal sealed class RemoteBackup(BleepStoreOptions options, BackupArguments ar
     /// </param>
     public async Task<int> RunAsync(CancellationToken stop, CommandException? reason = null)
     {
-        using var client = new AdminClient(options, arguments.Url);
+        using var client = await target.ConnectAsync(TextWriter.Null, stop);
         try
         {
             _ = await client.SendAsync(HttpMethods.Get, "/admin/backup", body: null, stop);
@@ -50,7 +49,7 @@ internal sealed class RemoteBackup(BleepStoreOptions options, BackupArguments ar
     /// <summary>Runs a bucket restore and returns the exit code.</summary>
     public async Task<int> RestoreAsync(RestoreRequest request, TextWriter output, CancellationToken stop)
     {
-        using var client = new AdminClient(options, arguments.Url);
+        using var client = await target.ConnectAsync(TextWriter.Null, stop);
         var (run, view) = await RunJobAsync(client, "restore", request, stop);
         var result = view.GetProperty("result").Deserialize(AdminJson.Default.BucketRestoreResult)!;
         foreach (
@@ -96,7 +95,13 @@ internal sealed class RemoteBackup(BleepStoreOptions options, BackupArguments ar
             request.GetType(),
             AdminJson.Default
         );
-        var (run, view) = await RemoteRun.RunAsync(client, report, job, query: "", body, stop);
+        var (run, view) = await RemoteRun.RunAsync(
+            client,
+            report,
+            report.Show,
+            new RemoteJob(job, Query: "", body),
+            stop
+        );
         if (view.GetProperty("snapshot").GetString() is { } snapshot)
         {
             report.ShowSnapshot(snapshot, view.GetProperty("target").GetString()!);
@@ -124,7 +129,7 @@ internal sealed class RemoteBackup(BleepStoreOptions options, BackupArguments ar
         // send the credentials of a managed identity: they expire, and the server can renew only credentials that it obtained itself.
         if (
             access.Credentials is null
-            || options.Backup.UseManagedIdentity
+            || target.Options.Backup.UseManagedIdentity
             || !(server.Scheme == Uri.UriSchemeHttps || server.IsLoopback)
         )
         {

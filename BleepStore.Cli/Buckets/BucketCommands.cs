@@ -6,7 +6,6 @@ using Amazon.Runtime;
 using Amazon.S3;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Backups;
-using BleepStore.Cli.Checks;
 using BleepStore.Cli.Connection;
 using BleepStore.Cli.Printing;
 using BleepStore.Common;
@@ -91,8 +90,8 @@ internal sealed class BucketCommands(CommandBuilder cli)
             return new BucketView(bucket, Created: null);
         }
 
-        var options = connection.Options;
-        using var admin = new AdminClient(options, parsed.GetValue(_url), warnings: cli.Errors);
+        var options = connection.Target.Options;
+        using var admin = await connection.Target.ConnectAsync(cli.Errors, cancellationToken);
         key = key with
         {
             Endpoint = options.Console.S3Url ?? connection.Server.GetLeftPart(UriPartial.Authority),
@@ -175,19 +174,14 @@ internal sealed class BucketCommands(CommandBuilder cli)
         string description,
         Symbol[] arguments,
         Func<Connection, ParseResult, CancellationToken, Task<object?>> send
-    ) => cli.CreateConfigured(verb, description, [.. arguments, _url], async (parsed, options, cancellationToken) =>
+    ) => cli.CreateConnected(verb, description, arguments, _url, async (parsed, target, cancellationToken) =>
         {
-            var server = await ServerConnection.ResolveS3UrlAsync(
-                options.Server,
-                parsed.GetValue(_url),
-                cancellationToken
-            );
-            await DataDirectoryCheck.RunAsync(options, parsed.GetValue(_url), cancellationToken);
-            using var handler = ServerConnection.CreateHandler(options.Server, cli.Errors);
-            using var client = Connect(options, server, handler);
+            var server = await target.ResolveS3UrlAsync(cancellationToken);
+            using var handler = target.CreateS3Handler(cli.Errors);
+            using var client = Connect(target.Options, server, handler);
             try
             {
-                if (await send(new Connection(client, options, server), parsed, cancellationToken) is { } result)
+                if (await send(new Connection(client, target, server), parsed, cancellationToken) is { } result)
                 {
                     await cli.Output.WriteLineAsync(
                         JsonSerializer.Serialize(result, CommandJson.Output.GetTypeInfo(result.GetType()))
@@ -239,11 +233,11 @@ internal sealed class BucketCommands(CommandBuilder cli)
     /// Wraps the S3 client so that no delegate signature mentions an AWS SDK type. Such a signature would load the SDK for every command,
     /// because every run builds the whole command tree.
     /// </summary>
-    private sealed class Connection(AmazonS3Client client, BleepStoreOptions options, Uri server)
+    private sealed class Connection(AmazonS3Client client, ServerTarget target, Uri server)
     {
         public AmazonS3Client Client => client;
 
-        public BleepStoreOptions Options => options;
+        public ServerTarget Target => target;
 
         public Uri Server => server;
     }

@@ -4,10 +4,8 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
 using Amazon.Runtime;
-using BleepStore.Cli.Checks;
 using BleepStore.Cli.Connection;
 using BleepStore.Common;
-using BleepStore.Configuration;
 using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Transfer.Remote;
@@ -18,9 +16,9 @@ namespace BleepStore.Cli.Buckets;
 /// Edits bucket configurations on the S3 port with the root credentials. It passes documents as text, because the AWS SDK drops the elements that it
 /// does not know.
 /// </summary>
-internal sealed class BucketDocuments(BleepStoreOptions options, Uri server, TextWriter warnings) : IDisposable
+internal sealed class BucketDocuments(ServerTarget target, Uri server, TextWriter warnings) : IDisposable
 {
-    private readonly HttpMessageHandler _handler = ServerConnection.CreateHandler(options.Server, warnings);
+    private readonly HttpMessageHandler _handler = target.CreateS3Handler(warnings);
 
     /// <summary>Creates a command that prints the result of <paramref name="run"/> as JSON.</summary>
     public static Command CreateCommand(
@@ -32,15 +30,10 @@ internal sealed class BucketDocuments(BleepStoreOptions options, Uri server, Tex
     )
     {
         var url = ServerConnection.CreateUrlOption();
-        return cli.CreateConfigured(name, description, [.. symbols, url], async (parsed, loaded, cancellationToken) =>
+        return cli.CreateConnected(name, description, symbols, url, async (parsed, found, cancellationToken) =>
         {
-            var address = await ServerConnection.ResolveS3UrlAsync(
-                loaded.Server,
-                parsed.GetValue(url),
-                cancellationToken
-            );
-            await DataDirectoryCheck.RunAsync(loaded, parsed.GetValue(url), cancellationToken);
-            using var documents = new BucketDocuments(loaded, address, cli.Errors);
+            var address = await found.ResolveS3UrlAsync(cancellationToken);
+            using var documents = new BucketDocuments(found, address, cli.Errors);
             try
             {
                 return await cli.PrintAsync((await run(parsed, documents, cancellationToken)).ToString());
@@ -124,7 +117,7 @@ internal sealed class BucketDocuments(BleepStoreOptions options, Uri server, Tex
 
     /// <summary>Returns the address that clients use for a folder.</summary>
     public string AddressOf(BucketFolder folder) =>
-        $"{(options.Console.S3Url ?? server.GetLeftPart(UriPartial.Authority)).TrimEnd('/')}/{PathOf(folder.Bucket, folder.Prefix)}";
+        $"{(target.Options.Console.S3Url ?? server.GetLeftPart(UriPartial.Authority)).TrimEnd('/')}/{PathOf(folder.Bucket, folder.Prefix)}";
 
     public void Dispose() => _handler.Dispose();
 
@@ -133,6 +126,7 @@ internal sealed class BucketDocuments(BleepStoreOptions options, Uri server, Tex
 
     private async Task<string> SendAsync(S3Call call, CancellationToken cancellationToken)
     {
+        var options = target.Options;
         var credentials = new BasicAWSCredentials(options.Auth.AccessKey, options.Auth.SecretKey);
         using var endpoint = new S3Endpoint(
             "The server",

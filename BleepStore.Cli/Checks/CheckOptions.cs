@@ -1,46 +1,36 @@
 using System.CommandLine;
 using BleepStore.Configuration;
-using BleepStore.Configuration.Sources;
 using BleepStore.Configuration.Values;
 using BleepStore.Maintenance.Integrity;
 
 namespace BleepStore.Cli.Checks;
 
-/// <summary>The parsed arguments of <c>fsck</c> or <c>scrub</c>.</summary>
-/// <param name="File">The configuration file, or null for the default.</param>
-/// <param name="Flags">Configuration overrides from flags, keyed by setting path, such as <c>data</c>.</param>
-/// <param name="IsJson">Whether to print JSON Lines.</param>
-/// <param name="MayRepair">Whether fsck repairs what it can. No repair deletes data.</param>
-/// <param name="IsDeep">Whether fsck reads all object data.</param>
-/// <param name="Scrub">The scrub settings, or null for fsck.</param>
-internal sealed record CheckArguments(
-    string? File,
-    IReadOnlyDictionary<string, SourcedValue> Flags,
-    bool IsJson,
-    bool MayRepair,
-    bool IsDeep,
-    ScrubSettings? Scrub
-)
+/// <summary>What a <c>check</c>, <c>fsck</c> or <c>scrub</c> command is to do.</summary>
+/// <param name="Name">The command's name.</param>
+/// <param name="MayRepair">Whether to repair what can be repaired. No repair deletes data.</param>
+/// <param name="IsDeep">Whether to read all object data.</param>
+/// <param name="Scrub">The settings for reading object data.</param>
+internal sealed record CheckPlan(string Name, bool MayRepair, bool IsDeep, ScrubSettings Scrub)
 {
-    /// <summary>Whether the check also reads the data in storage tiers.</summary>
-    public bool ReadsTiers { get; init; }
+    public const string Check = "check";
+    public const string FsckName = "fsck";
+    public const string ScrubName = "scrub";
+
+    /// <summary>True if the check must cover the whole store to succeed. The older commands cover less, and keep their exit codes.</summary>
+    public bool IsComplete => Name == Check;
+
+    /// <summary>Whether to compare the metadata with the object data.</summary>
+    public bool ComparesMetadata => Name != ScrubName;
 }
 
-/// <summary>The options of <c>fsck</c> and <c>scrub</c>.</summary>
+/// <summary>The options of <c>check</c>. Each of its older spellings takes some of them.</summary>
 internal sealed class CheckOptions
 {
-    private readonly CommonOptions _common = new();
-
-    private readonly Option<bool> _json = new("--json")
-    {
-        Description = "Print findings, progress and the summary as JSON Lines",
-    };
-
     private readonly Option<bool> _repair = new("--repair")
     {
         Description =
             "Correct each bucket's object count and size, and rebuild missing index entries that map stored data to objects. "
-            + "Never deletes data",
+            + "Needs a stopped server. Never deletes data",
     };
 
     private readonly Option<bool> _deep = new("--deep")
@@ -51,7 +41,8 @@ internal sealed class CheckOptions
 
     private readonly Option<string?> _rate = new("--rate")
     {
-        Description = "Maximum read rate in bytes per second, such as 50MiB (default: unlimited)",
+        Description =
+            "Maximum rate at which each node reads all data, in bytes per second, such as 50MiB (default: scrub.rate on a running server, else unlimited)",
         HelpName = "BYTES",
     };
 
@@ -66,49 +57,34 @@ internal sealed class CheckOptions
         Description = "Also read the data in storage tiers. Providers may charge for that",
     };
 
-    public IEnumerable<Option> FsckOptions => [.. _common.All, _repair, _deep, _tiers, _json];
-
-    public IEnumerable<Option> ScrubCommandOptions => [.. _common.All, _rate, _checksums, _tiers, _json];
-
-    /// <summary>Adds the positional <c>DIR</c> argument, which takes either one data directory or several disk directories.</summary>
-    public void AddDirectoryArgument(Command command) => _common.AddDirectoryArgument(command);
-
-    public CheckArguments ReadFsck(ParseResult parsed) =>
-        new(
-            _common.GetConfigFile(parsed),
-            _common.GetOverrides(parsed),
-            parsed.GetValue(_json),
-            parsed.GetValue(_repair),
-            parsed.GetValue(_deep),
-            Scrub: null
-        )
+    public Option[] List(string command) =>
+        command switch
         {
-            ReadsTiers = parsed.GetValue(_tiers),
+            CheckPlan.FsckName => [_repair, _deep, _tiers],
+            CheckPlan.ScrubName => [_rate, _checksums, _tiers],
+            _ => [_deep, _repair, _tiers, _rate, _checksums],
         };
 
-    /// <summary>Parses the arguments of <c>scrub</c>.</summary>
-    /// <exception cref="ConfigurationException">The rate is not a valid size.</exception>
-    public CheckArguments ReadScrub(ParseResult parsed)
+    /// <summary>Parses the options of the named command.</summary>
+    /// <exception cref="ConfigurationException">The rate is not a valid size, or an option needs <c>--deep</c>.</exception>
+    public CheckPlan Read(string command, ParseResult parsed)
     {
         var rate = 0L;
-        if (parsed.GetValue(_rate) is { } text && !ByteSizes.TryParse(text, out rate))
+        var text = parsed.GetValue(_rate);
+        if (text is not null && !ByteSizes.TryParse(text, out rate))
         {
             throw new ConfigurationException(
                 $"--rate = {text}: must be a number of bytes per second, such as 52428800, 50MiB or 100MB."
             );
         }
 
-        var scrub = new ScrubSettings(rate, parsed.GetValue(_checksums), ReadsTiers: parsed.GetValue(_tiers));
-        return new CheckArguments(
-            _common.GetConfigFile(parsed),
-            _common.GetOverrides(parsed),
-            parsed.GetValue(_json),
-            MayRepair: false,
-            IsDeep: false,
-            scrub
-        )
+        var isDeep = command == CheckPlan.ScrubName || parsed.GetValue(_deep);
+        if (!isDeep && (text is not null || parsed.GetValue(_checksums)))
         {
-            ReadsTiers = scrub.ReadsTiers,
-        };
+            throw new ConfigurationException("--rate and --checksums require --deep.");
+        }
+
+        var scrub = new ScrubSettings(rate, parsed.GetValue(_checksums), ReadsTiers: parsed.GetValue(_tiers));
+        return new CheckPlan(command, parsed.GetValue(_repair), isDeep, scrub);
     }
 }

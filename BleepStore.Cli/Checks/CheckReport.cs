@@ -7,7 +7,7 @@ using BleepStore.S3.Wire.Protocol;
 namespace BleepStore.Cli.Checks;
 
 /// <summary>
-/// Prints the findings and summary of a check, such as fsck, to standard output. Progress goes to standard error: a terminal shows a
+/// Prints the findings and summary of a check, a backup or a restore to standard output. Progress goes to standard error: a terminal shows a
 /// progress bar, and redirected output gets a line every few seconds. In JSON mode, everything goes to standard output.
 /// </summary>
 internal sealed class CheckReport(TextWriter output, TextWriter errors, bool isJson)

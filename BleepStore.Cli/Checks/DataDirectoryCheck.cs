@@ -1,15 +1,21 @@
 using System.Text.Json;
+using BleepStore.Admin.Local;
+using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
+using BleepStore.Common;
 using BleepStore.Configuration;
+using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Cli.Checks;
 
 /// <summary>
-/// Applies <c>--data</c> to commands that call a running server. The address selects the server, so without this check a command could
-/// change a store other than the one that <c>--data</c> names.
+/// Keeps a command that has found no runtime file from the wrong server. The configured address then selects the server, so without these
+/// checks a command could change a store other than the one that it names.
 /// </summary>
 internal static class DataDirectoryCheck
 {
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
     public static bool IsNeeded(BleepStoreOptions options) =>
         options is { Cluster: null, Metadata.IsOnDisk: true }
         && options.Effective.Any(setting => setting is { Key: "data", Origin: "--data" });
@@ -25,33 +31,62 @@ internal static class DataDirectoryCheck
         }
     }
 
+    /// <summary>Fails if the configuration leads to a store on this host, but the server at its address has another one open.</summary>
+    /// <exception cref="ConfigurationException">The server uses another directory. An earlier release does not reveal that.</exception>
+    public static async Task RejectCopyAsync(BleepStoreOptions options, Uri server, CancellationToken cancellationToken)
+    {
+        var directory = StoreDirectory.Find(options);
+        if (StoreDirectory.Identify(directory) is not { } own)
+        {
+            return;
+        }
+
+        using var handler = ServerConnection.CreateHandler(options.Server);
+        using var http = new HttpClient(handler, disposeHandler: false) { Timeout = Timeout };
+        using var request = new HttpRequestMessage(HttpMethod.Head, new Uri(server, "/healthz"));
+        request.Headers.Add(RuntimeRecord.Header, RuntimeRecord.StoreVerb);
+        request.Headers.Add(ListenerProtocol.Header, "?");
+        try
+        {
+            using var response = await http.SendAsync(request, cancellationToken);
+            if (response.Headers.TryGetValues(RuntimeRecord.Header, out var values) && values.First() != own)
+            {
+                throw new ConfigurationException(
+                    $"The server at {server} does not use the store in {directory}, which may be a copy. "
+                        + "Start a server for this store, or select the running one with its own --config, its own --data or --url."
+                );
+            }
+        }
+        catch (HttpRequestException)
+        {
+            // The command's own request reports an unreachable server.
+        }
+        catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new CommandException(
+                ExitCodes.Failure,
+                $"The server at {server} did not respond within {Timeout.TotalSeconds:0} seconds.",
+                e
+            );
+        }
+    }
+
     /// <summary>Compares <c>--data</c> with a response of <c>/admin/storage</c>.</summary>
     /// <exception cref="ConfigurationException">The server uses another data directory.</exception>
     public static void Compare(BleepStoreOptions options, Uri server, string response)
     {
         var directory = Path.GetDirectoryName(Path.GetFullPath(options.Metadata.Location))!;
         var used = JsonElement.Parse(response).GetProperty("metadata").GetString() ?? "";
-        var prefix = Path.Join(Resolve(directory), $"{Path.DirectorySeparatorChar}");
-        if (Path.IsPathFullyQualified(used) && !Resolve(used).StartsWith(prefix, StringComparison.Ordinal))
+        var prefix = Path.Join(StoreDirectory.Resolve(directory), $"{Path.DirectorySeparatorChar}");
+        if (
+            Path.IsPathFullyQualified(used)
+            && !StoreDirectory.Resolve(used).StartsWith(prefix, StringComparison.Ordinal)
+        )
         {
             throw new ConfigurationException(
                 $"--data = {directory}: the server at {server} keeps its metadata in {used}. "
                     + "Select the right server with --url or --config, or remove --data."
             );
         }
-    }
-
-    // Resolves the symbolic links among a path's directories.
-    private static string Resolve(string path)
-    {
-        if (Path.GetDirectoryName(path) is not { } parent)
-        {
-            return path;
-        }
-
-        var resolved = new DirectoryInfo(Path.Join(Resolve(parent), Path.GetFileName(path)));
-        return resolved is { Exists: true, LinkTarget: not null }
-            ? Resolve(Path.TrimEndingDirectorySeparator(resolved.ResolveLinkTarget(returnFinalTarget: true)!.FullName))
-            : resolved.FullName;
     }
 }

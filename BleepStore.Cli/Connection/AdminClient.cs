@@ -6,6 +6,7 @@ using System.Text;
 using System.Text.Json;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Checks;
+using BleepStore.Cli.Printing;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Provisioning.Startup;
@@ -23,7 +24,7 @@ internal sealed class AdminClient(
 ) : IDisposable
 {
     private readonly HttpMessageHandler _handler = handler
-        ?? ServerConnection.CreateHandler(options.Server, warnings ?? TextWriter.Null);
+        ?? new WarningPrinter(ServerConnection.CreateHandler(options.Server), warnings ?? TextWriter.Null);
     private Uri _server = ResolveUrl(options, url);
     private bool _isPortChecked = url is null || handler is not null;
     private HttpClient? _http;
@@ -234,7 +235,8 @@ internal sealed class AdminClient(
         }
     }
 
-    private static Uri ResolveUrl(BleepStoreOptions options, string? url)
+    /// <summary>Returns the value of <c>--url</c>, or else the configured address.</summary>
+    public static Uri ResolveUrl(BleepStoreOptions options, string? url)
     {
         if (url is not null)
         {

@@ -16,6 +16,7 @@ namespace BleepStore.Cli.Connection;
 [JsonSerializable(typeof(Transfer.Moves.ClaimReport))]
 [JsonSerializable(typeof(DeclarationReport))]
 [JsonSerializable(typeof(DisksView))]
+[JsonSerializable(typeof(IntegrityRoutes.ScopeView))]
 [JsonSerializable(typeof(JsonObject))]
 [JsonSerializable(typeof(OverviewView))]
 [JsonSerializable(typeof(RestartView))]

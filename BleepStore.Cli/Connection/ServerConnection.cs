@@ -1,11 +1,9 @@
 using System.CommandLine;
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using BleepStore.Admin.Routes;
-using BleepStore.Cli.Printing;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
 
@@ -15,7 +13,7 @@ namespace BleepStore.Cli.Connection;
 internal static class ServerConnection
 {
     public static Option<string?> CreateUrlOption() =>
-        new("--url") { Description = "Server URL (default: from the configuration)", HelpName = "URL" };
+        new("--url") { Description = "Server URL (default: the server on this host)", HelpName = "URL" };
 
     /// <summary>Resolves the S3 endpoint.</summary>
     /// <param name="url">The value of <c>--url</c>, if specified.</param>
@@ -123,11 +121,6 @@ internal static class ServerConnection
 
         return handler;
     }
-
-    /// <summary>Creates a handler that also prints the server's warnings.</summary>
-    [SuppressMessage("Reliability", "CA2000", Justification = "The outer handler owns the inner one.")]
-    public static HttpMessageHandler CreateHandler(ServerOptions server, TextWriter warnings) =>
-        new WarningPrinter(CreateHandler(server), warnings);
 
     /// <summary>Returns the cause of a failed connection, and what to check.</summary>
     public static string Explain(Exception error) =>

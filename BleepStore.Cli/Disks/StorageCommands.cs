@@ -60,10 +60,11 @@ internal sealed class StorageCommands(CommandBuilder cli)
                     [],
                     PrintStatusAsync
                 ),
-                cli.CreateConfigured(
+                cli.CreateConnected(
                     "claim",
                     "Make this server's metadata database the owner of its storage. After a move or a restore, use --all.",
-                    [_all, _claimDryRun, _offline, _force, _tier, cli.AdminUrl],
+                    [_all, _claimDryRun, _offline, _force, _tier],
+                    cli.AdminUrl,
                     ClaimAsync
                 ),
             },
@@ -111,15 +112,11 @@ internal sealed class StorageCommands(CommandBuilder cli)
         static bool IsOwned(JsonElement storage) => storage.GetProperty("owned").GetBoolean();
     }
 
-    private async Task<int> ClaimAsync(
-        ParseResult parsed,
-        BleepStoreOptions options,
-        CancellationToken cancellationToken
-    )
+    private async Task<int> ClaimAsync(ParseResult parsed, ServerTarget target, CancellationToken cancellationToken)
     {
         if (parsed.GetValue(_all))
         {
-            return await ClaimAllAsync(parsed, options, cancellationToken);
+            return await ClaimAllAsync(parsed, target, cancellationToken);
         }
 
         if (parsed.GetValue(_claimDryRun))
@@ -138,7 +135,7 @@ internal sealed class StorageCommands(CommandBuilder cli)
 
         if (!parsed.GetValue(_offline))
         {
-            using var client = new AdminClient(options, url);
+            using var client = await target.ConnectAsync(TextWriter.Null, cancellationToken);
             if (hasTier)
             {
                 // The server first watches the tier for a running owner.
@@ -151,6 +148,7 @@ internal sealed class StorageCommands(CommandBuilder cli)
             );
         }
 
+        var options = target.GetConfiguration();
         var environment = new HostEnvironmentValues { Variables = cli.Environment };
         var (ownership, kept) = await StoreOpener.ClaimAsync(
             options,
@@ -165,11 +163,7 @@ internal sealed class StorageCommands(CommandBuilder cli)
         );
     }
 
-    private async Task<int> ClaimAllAsync(
-        ParseResult parsed,
-        BleepStoreOptions options,
-        CancellationToken cancellationToken
-    )
+    private async Task<int> ClaimAllAsync(ParseResult parsed, ServerTarget target, CancellationToken cancellationToken)
     {
         if (parsed.GetValue(_offline) || parsed.GetValue(_force) || parsed.GetValue(_tier) is not null)
         {
@@ -178,7 +172,7 @@ internal sealed class StorageCommands(CommandBuilder cli)
             );
         }
 
-        using var client = new AdminClient(options, parsed.GetValue(cli.AdminUrl), warnings: cli.Errors);
+        using var client = await target.ConnectAsync(cli.Errors, cancellationToken);
         client.DisableTimeout();
         var path = $"{StorageRoutes.ClaimAllPath}?dry_run={Flag(parsed, _claimDryRun)}";
         var claim = client.SendAsync("POST", path, body: null, cancellationToken);

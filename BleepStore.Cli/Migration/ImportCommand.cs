@@ -4,7 +4,6 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Amazon;
 using Amazon.Runtime;
-using BleepStore.Cli.Checks;
 using BleepStore.Cli.Connection;
 using BleepStore.Common;
 using BleepStore.Configuration;
@@ -75,7 +74,7 @@ internal sealed class ImportCommand(CommandBuilder cli)
     };
 
     public Command Create() =>
-        cli.CreateConfigured(
+        cli.CreateConnected(
             "import",
             "Copy buckets from another S3 server, including versions, locks, encryption and settings. Run it again to copy what changed.",
             [
@@ -85,7 +84,6 @@ internal sealed class ImportCommand(CommandBuilder cli)
                 _endpoint,
                 _region,
                 _managedIdentity,
-                _url,
                 _dryRun,
                 _verify,
                 _delete,
@@ -93,16 +91,17 @@ internal sealed class ImportCommand(CommandBuilder cli)
                 _parallel,
                 _json,
             ],
+            _url,
             RunAsync
         );
 
-    private async Task<int> RunAsync(ParseResult parsed, BleepStoreOptions options, CancellationToken cancellationToken)
+    private async Task<int> RunAsync(ParseResult parsed, ServerTarget store, CancellationToken cancellationToken)
     {
         var bucket = ReadBucket(parsed);
         var settings = ReadOptions(parsed);
         var verifies = parsed.GetValue(_verify);
-        var server = await ServerConnection.ResolveS3UrlAsync(options.Server, parsed.GetValue(_url), cancellationToken);
-        await DataDirectoryCheck.RunAsync(options, parsed.GetValue(_url), cancellationToken);
+        var server = await store.ResolveS3UrlAsync(cancellationToken);
+        var options = store.Options;
         using var signals = new StopSignals(cancellationToken);
         using var sourceHandler = new SocketsHttpHandler
         {
@@ -110,7 +109,7 @@ internal sealed class ImportCommand(CommandBuilder cli)
             UseCookies = false,
             ConnectTimeout = ConnectTimeout,
         };
-        using var targetHandler = ServerConnection.CreateHandler(options.Server);
+        using var targetHandler = store.CreateS3Handler(TextWriter.Null);
         using var source = Connect(parsed, sourceHandler);
         if (bucket?.Source == bucket?.Target && IsSameServer(source.Address, server))
         {

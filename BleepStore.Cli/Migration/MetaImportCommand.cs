@@ -385,7 +385,7 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         }
 
         await cli.Errors.WriteLineAsync(
-            $"bleepstore: warning: Object data was not checked. {reason} Run 'bleepstore fsck' before serving."
+            $"bleepstore: warning: Object data was not checked. {reason} Run 'bleepstore check' before serving."
         );
         return null;
     }

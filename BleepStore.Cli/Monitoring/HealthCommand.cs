@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using BleepStore.Cli.Checks;
 using BleepStore.Cli.Connection;
 using BleepStore.Common;
 using BleepStore.Configuration;
@@ -15,27 +14,48 @@ internal sealed class HealthCommand(CommandBuilder cli)
 {
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
+    private readonly CommonOptions _common = new();
     private readonly Option<string?> _url = ServerConnection.CreateUrlOption();
 
     public Command Create() =>
-        cli.CreateConfigured(
+        cli.Create(
             "health",
             "Check whether a running server can serve S3 requests. Exits 0 if it can.",
-            [_url],
-            (parsed, options, token) =>
-                CheckAsync(options, parsed.GetValue(_url), CommandConventions.FindFormat(parsed) is not null, token)
+            [_url, .. _common.All],
+            async (parsed, token) =>
+                await CheckAsync(
+                    await FindAsync(parsed, token),
+                    CommandConventions.FindFormat(parsed) is not null,
+                    token
+                )
         );
 
-    private async Task<int> CheckAsync(
-        BleepStoreOptions options,
-        string? url,
-        bool isIndented,
-        CancellationToken cancellationToken
-    )
+    private async Task<ServerTarget> FindAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var server = await ServerConnection.ResolveS3UrlAsync(options.Server, url, cancellationToken);
-        await DataDirectoryCheck.RunAsync(options, url, cancellationToken);
-        using var handler = ServerConnection.CreateHandler(options.Server);
+        var file = _common.GetConfigFile(parsed);
+        var url = parsed.GetValue(_url);
+        try
+        {
+            return await ServerTarget.FindAsync(
+                file,
+                _common.GetOverrides(parsed),
+                url,
+                cli.Environment,
+                cli.Errors,
+                cancellationToken
+            );
+        }
+        catch (ConfigurationException) when (url is not null && file is null)
+        {
+            // The request needs no credentials, so a container's probe must not fail because of a file that it did not name.
+            return ServerTarget.At(url);
+        }
+    }
+
+    private async Task<int> CheckAsync(ServerTarget target, bool isIndented, CancellationToken cancellationToken)
+    {
+        var server = await target.ResolveS3UrlAsync(cancellationToken);
+        using var handler = target.CreateS3Handler(TextWriter.Null);
         using var http = new HttpClient(handler) { Timeout = RequestTimeout };
         try
         {

@@ -55,10 +55,11 @@ internal sealed class SiteCommands(CommandBuilder cli)
     public Command Create() =>
         new("site", "Check a second site.")
         {
-            cli.CreateConfigured(
+            cli.CreateConnected(
                 "compare",
                 "List the differences in users, keys, policies and bucket settings between this site and another. Exit with code 1 if there are any.",
-                [_remoteUrl, _buckets, _accessKey, _secretFile, _tokenFile, _region, _caFile, cli.AdminUrl],
+                [_remoteUrl, _buckets, _accessKey, _secretFile, _tokenFile, _region, _caFile],
+                cli.AdminUrl,
                 CompareAsync
             ),
         };
@@ -172,14 +173,13 @@ internal sealed class SiteCommands(CommandBuilder cli)
         }
     }
 
-    private async Task<int> CompareAsync(
-        ParseResult parsed,
-        BleepStoreOptions options,
-        CancellationToken cancellationToken
-    )
+    private async Task<int> CompareAsync(ParseResult parsed, ServerTarget target, CancellationToken cancellationToken)
     {
-        using var local = new AdminClient(options, parsed.GetValue(cli.AdminUrl));
-        using var remote = Connect(parsed, options);
+        using var local = await target.ConnectAsync(TextWriter.Null, cancellationToken);
+
+        // The other site gets this site's root credentials by default, and only the configuration has those.
+        var hasCredentials = parsed.GetValue(_tokenFile) is not null || parsed.GetValue(_secretFile) is not null;
+        using var remote = Connect(parsed, hasCredentials ? target.Options : target.GetConfiguration());
         var salt = RandomNumberGenerator.GetHexString(32);
         var buckets = parsed.GetValue(_buckets) ?? [];
         var here = await ReadAsync(local, salt, advice: "", cancellationToken);

@@ -29,10 +29,11 @@ internal sealed class KeyProtectCommand(CommandBuilder cli)
     };
 
     public Command Create() =>
-        cli.CreateConfigured(
+        cli.CreateConnected(
             "protect",
             "Move the root key and the SSE-KMS keys into their key services, and list the plaintext copies that remain. Safe to repeat.",
-            [_backups, _json, cli.AdminUrl],
+            [_backups, _json],
+            cli.AdminUrl,
             RunAsync
         );
 
@@ -91,9 +92,10 @@ internal sealed class KeyProtectCommand(CommandBuilder cli)
         }
     }
 
-    private async Task<int> RunAsync(ParseResult parsed, BleepStoreOptions options, CancellationToken cancellationToken)
+    private async Task<int> RunAsync(ParseResult parsed, ServerTarget server, CancellationToken cancellationToken)
     {
-        using var client = new AdminClient(options, parsed.GetValue(cli.AdminUrl));
+        var options = server.Options;
+        using var client = await server.ConnectAsync(TextWriter.Null, cancellationToken);
         client.DisableTimeout();
         var text = await client.SendAsync(HttpMethods.Post, "/admin/root-key/protect", body: null, cancellationToken);
         var report = JsonSerializer.Deserialize(text, AdminJson.Default.ProtectionReport)!;

@@ -71,6 +71,9 @@ internal sealed class HealthExchange(
     public void PublishTrace(Func<HttpContext, string, Task> handler) =>
         server.MapTrace(context => handler(context, context.Request.Query["filter"].ToString()));
 
+    /// <summary>Lets peers control this node's scrub with <see cref="PeerClient.SendScrubAsync"/>.</summary>
+    public void PublishScrub(RequestDelegate handler) => server.MapScrub(handler);
+
     /// <summary>Creates a client with a connection of its own, which the caller must dispose.</summary>
     public PeerClient Connect(ClusterPeer node) => new(node, certificates, time);
 

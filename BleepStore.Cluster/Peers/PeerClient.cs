@@ -127,6 +127,20 @@ internal sealed class PeerClient : IDisposable
         return await SendAsync(request, cancellationToken);
     }
 
+    /// <summary>Sends a request to <see cref="PeerProtocol.Scrub"/>, and returns the response whatever its status.</summary>
+    /// <exception cref="HttpRequestException">The request failed.</exception>
+    public async Task<(HttpStatusCode Status, string Body)> SendScrubAsync(
+        HttpMethod method,
+        string query,
+        CancellationToken cancellationToken
+    )
+    {
+        using var request = new HttpRequestMessage(method, PeerProtocol.Scrub + query);
+        using var response = await SendAsync(request, cancellationToken);
+        using var body = new StreamReader(await ReadAsync(response, cancellationToken));
+        return (response.StatusCode, await body.ReadToEndAsync(cancellationToken));
+    }
+
     /// <summary>Opens a metadata snapshot stream. Returns null if the peer's metadata has no commit after the given log position.</summary>
     /// <exception cref="HttpRequestException">The request failed.</exception>
     public async Task<Stream?> OpenRowsAsync(long position, CancellationToken cancellationToken)

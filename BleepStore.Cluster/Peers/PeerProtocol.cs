@@ -22,6 +22,9 @@ internal static class PeerProtocol
     /// <summary>The endpoint that streams the node's finished requests that match the <c>filter</c> parameter. Release 0.3 responds with 503.</summary>
     public const string Trace = "/trace";
 
+    /// <summary>The endpoint that starts (POST), reports (GET) and stops (DELETE) the node's scrub. Release 0.4 responds with 503.</summary>
+    public const string Scrub = "/scrub";
+
     /// <summary>The endpoint that returns a <see cref="DatabaseReport"/> for the node in the <c>from</c> parameter.</summary>
     public const string Database = "/database";
 

@@ -25,6 +25,7 @@ internal sealed class PeerServer : IAsyncDisposable
     private volatile RequestDelegate _health = Respond(StatusCodes.Status503ServiceUnavailable);
     private volatile RequestDelegate _restartCheck = Respond(StatusCodes.Status503ServiceUnavailable);
     private volatile RequestDelegate _trace = Respond(StatusCodes.Status503ServiceUnavailable);
+    private volatile RequestDelegate _scrub = Respond(StatusCodes.Status503ServiceUnavailable);
     private volatile RequestDelegate _position = Respond(StatusCodes.Status503ServiceUnavailable);
     private volatile RequestDelegate _database = Respond(StatusCodes.Status503ServiceUnavailable);
     private bool _isDisposed;
@@ -133,6 +134,9 @@ internal sealed class PeerServer : IAsyncDisposable
     /// <summary>Sets the handler that runs the restart check.</summary>
     public void MapRestartCheck(RequestDelegate handler) => _restartCheck = handler;
 
+    /// <summary>Sets the handler that controls the scrub.</summary>
+    public void MapScrub(RequestDelegate handler) => _scrub = handler;
+
     /// <summary>Sets the handler that streams finished requests.</summary>
     public void MapTrace(RequestDelegate handler) => _trace = handler;
 
@@ -177,6 +181,7 @@ internal sealed class PeerServer : IAsyncDisposable
             PeerProtocol.Health => _health(context),
             PeerProtocol.RestartCheck => _restartCheck(context),
             PeerProtocol.Trace => _trace(context),
+            PeerProtocol.Scrub => _scrub(context),
             PeerProtocol.Database => _database(context),
             PositionProtocol.Path => _position(context),
             { } path when path.StartsWith(DiskProtocol.Root, StringComparison.Ordinal) => _disks(context),

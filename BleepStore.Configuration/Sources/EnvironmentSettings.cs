@@ -8,6 +8,9 @@ internal static class EnvironmentSettings
     /// <summary>The prefix of configuration variables. Double underscores separate sections.</summary>
     public const string Prefix = "BLEEPSTORE__";
 
+    /// <summary>Overrides the directory of the runtime file. It is not a setting, because commands need it when the configuration is invalid.</summary>
+    public const string RuntimeDirectoryVariable = "BLEEPSTORE_RUNTIME_DIR";
+
     private static readonly string[] PortVariables = ["ASPNETCORE_HTTP_PORTS", "HTTP_PORTS"];
 
     /// <summary>Returns every non-empty <c>BLEEPSTORE__</c> variable, keyed by setting path, such as <c>server:port</c>.</summary>

@@ -14,6 +14,7 @@ internal static partial class UnknownVariables
     [
         EncryptionOptions.RootKeyVariable,
         DataDirectory.CheckoutVariable,
+        EnvironmentSettings.RuntimeDirectoryVariable,
         "BLEEPSTORE_LONG",
         "BLEEPSTORE_OTHER_RELEASE",
         "BLEEPSTORE_KILLS",

@@ -53,6 +53,9 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
     /// <summary>True if the check verified everything except the data in tiers that were unavailable.</summary>
     public bool LacksOnlyTiers { get; set; }
 
+    /// <summary>True if the check has met an object that the server would decrypt, but had no key for it.</summary>
+    public bool LackedKey { get; set; }
+
     /// <summary>The name of the current phase.</summary>
     public string Phase { get; private set; } = "";
 

@@ -67,6 +67,9 @@ internal sealed partial class IntegrityChecks : IHealthCondition
     /// </summary>
     public bool IsScrubPerNode => _pool is not null;
 
+    /// <summary>The pool's disks that no check can read now.</summary>
+    public string[] OfflineDisks => _pool is null ? [] : new ShardScrub(_pool).ListOfflineDisks();
+
     /// <summary>The time of the last complete scrub, if known.</summary>
     public DateTimeOffset? LastScrubbed => Progress.CompletedAt;
 
@@ -82,7 +85,7 @@ internal sealed partial class IntegrityChecks : IHealthCondition
     /// </summary>
     public string? FindProblem() =>
         Errors > Interlocked.Read(ref _clearedErrors)
-            ? "Object data is corrupt or missing; the log names the objects. Restore or delete them, then run POST /admin/scrub to clear this status."
+            ? "Object data is corrupt or missing; the log names the objects. Restore or delete them, then run 'bleepstore check --deep' to clear this status."
             : null;
 
     /// <summary>Starts a scrub. Returns null if one is already running.</summary>
@@ -91,12 +94,14 @@ internal sealed partial class IntegrityChecks : IHealthCondition
     /// <param name="fromStart">True to start from the beginning instead of resuming a stopped scrub.</param>
     /// <param name="readsTiers">True to also read the data in tiers.</param>
     /// <param name="isScheduled">True if an unavailable tier must not fail the scrub, which the schedule would then repeat within minutes.</param>
+    /// <param name="leavesTiers">See <see cref="ScrubSettings.LeavesTiers"/>.</param>
     public CheckRun? TryStartScrub(
         long bytesPerSecond,
         bool withChecksums,
         bool fromStart,
         bool readsTiers = false,
-        bool isScheduled = false
+        bool isScheduled = false,
+        bool leavesTiers = false
     ) =>
         Scrub.TryStart(
             (run, cancellationToken) =>
@@ -105,6 +110,7 @@ internal sealed partial class IntegrityChecks : IHealthCondition
                     {
                         Tiers = _tiers,
                         IsSuspect = _corruption.Includes,
+                        LeavesTiers = leavesTiers,
                     },
                     isScheduled,
                     run,

@@ -28,6 +28,9 @@ internal sealed record ScrubSettings(
 
     /// <summary>Selects the blobs in tiers that are read in any case, because they were found to be corrupt.</summary>
     public Func<BlobId, bool>? IsSuspect { get; init; }
+
+    /// <summary>True if another node answers for the tiers, so that their unread blobs are no limitation of this scrub.</summary>
+    public bool LeavesTiers { get; init; }
 }
 
 /// <summary>
@@ -118,7 +121,7 @@ internal sealed class Scrubber(
             settings.WithChecksums,
             run
         ).RunAsync(cancellationToken);
-        tiers.Finish(run);
+        tiers.Finish(run, reportsUnread: !settings.LeavesTiers);
     }
 
     private async IAsyncEnumerable<IEnumerable<BlobOwner>> ListOwnersAsync(

@@ -171,6 +171,11 @@ internal sealed class SegmentProbe(ObjectReader reader, BandwidthLimiter throttl
             // An outage of the key service says nothing about the data.
         }
 
+        if (key is null && encryption is { Mode: not EncryptionMode.SseC })
+        {
+            run.LackedKey = true;
+        }
+
         if (
             key is null
             && encryption?.Mode == EncryptionMode.SseKms

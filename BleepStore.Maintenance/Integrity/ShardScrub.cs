@@ -2,6 +2,7 @@ using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Indexing;
+using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Maintenance.Integrity;
 
@@ -47,6 +48,19 @@ internal sealed class ShardScrub(PoolObjectStorage pool)
             is { Count: > 0 } offline
             ? $"the shards on offline disks are not verified: {string.Join(", ", offline)}"
             : null;
+
+    /// <summary>Names the offline disks of all nodes that this process can reach. Reads work around them, so no finding reveals them.</summary>
+    public string[] ListOfflineDisks()
+    {
+        var layout = pool.Context.Layout;
+        return
+        [
+            .. layout
+                .Map.Disks.Where(disk => disk is { IsGone: false, State: not DiskState.Drained })
+                .Where(disk => layout.Nodes.Contains(disk.Node) && !layout.IsOnline(disk.Id))
+                .Select(disk => layout.Nodes.Length > 1 ? $"{disk.Node}:{disk.Path}" : disk.Path),
+        ];
+    }
 
     /// <summary>Returns the bytes read, the number of damaged shards, and whether the blob may be unreadable.</summary>
     public async ValueTask<(long Bytes, int Damaged, bool IsInDoubt)> VerifyAsync(

@@ -57,9 +57,9 @@ internal sealed class TierReads(StorageTiers tiers, bool isRequested, Func<BlobI
 
     /// <summary>Adds what was not read to the check's result.</summary>
     /// <exception cref="UnreadTierException">A tier that the check had to read was unavailable.</exception>
-    public void Finish(CheckRun run)
+    public void Finish(CheckRun run, bool reportsUnread = true)
     {
-        foreach (var (tier, count) in _unread)
+        foreach (var (tier, count) in _unread.Where(_ => reportsUnread))
         {
             var advice = _outages.ContainsKey(tier) ? "" : " (add --tiers to read them)";
             run.AddLimitation(

@@ -33,7 +33,7 @@ internal sealed partial class TierMonitor(
         }
 
         return FindNames(tier => !tier.Archived.IsEmpty) is { } archived
-            ? $"The provider has archived blobs of these tiers: {archived}. Run 'bleepstore fsck --online --tiers' to list them, and restore them there."
+            ? $"The provider has archived blobs of these tiers: {archived}. Run 'bleepstore check --tiers' to list them, and restore them there."
             : null;
     }
 

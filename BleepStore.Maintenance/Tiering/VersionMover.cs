@@ -151,7 +151,7 @@ internal sealed class VersionMover(
         return count == move.Version.PartCount
             ? steps
             : throw new InvalidDataException(
-                $"The metadata has {count} of the version's {move.Version.PartCount} parts. Run 'bleepstore fsck'."
+                $"The metadata has {count} of the version's {move.Version.PartCount} parts. Run 'bleepstore check'."
             );
 
         IEnumerable<Step> Split(int partNumber, IEnumerable<Segment> segments) =>

@@ -217,7 +217,7 @@ internal sealed class RollbackGuard(IRowStore inner, Action<string> fatal) : IRo
         var failure =
             $"The {Name} database went back in time: it no longer contains a commit that this server has seen. "
             + "A failover or restore has lost recent writes. "
-            + "Restart this server, then run 'bleepstore storage status', and check the objects with POST /admin/fsck";
+            + "Restart this server, then run 'bleepstore storage status' and 'bleepstore check'";
         if (Interlocked.CompareExchange(ref _failure, failure, null) is null)
         {
             fatal(failure);

@@ -100,7 +100,7 @@ internal static class StoreOpener
         catch (Exception e) when (IsExpected(e))
         {
             var advice = e is StoreLockedException or MetadataUnavailableException { InnerException: IOException }
-                ? " To check a running server, add --online, or use POST /admin/fsck or POST /admin/scrub on its admin port."
+                ? " To check a running server, run 'bleepstore check' without --repair."
                 : "";
             throw new CommandException(
                 ExitCodes.StoreUnavailable,

@@ -59,6 +59,7 @@ internal sealed class S3RequestParser(ImmutableArray<string> domains, params Imm
             AlternateHosts = context.Features.Get<ForwardedFeature>()?.AlternateHosts ?? [],
             RemoteAddress = context.Connection.RemoteIpAddress,
             IsTls = context.Request.IsHttps,
+            IsLocalCommand = context.Features.Get<LocalCommandFeature>() is not null,
             Bucket = bucket,
             Key = CheckKey(key),
             IsVirtualHostStyle = hostBucket is not null,

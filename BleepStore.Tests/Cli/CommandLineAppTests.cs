@@ -187,6 +187,26 @@ public sealed class CommandLineAppTests
         }
     }
 
+    [Fact]
+    public async Task The_help_lists_every_command_once_with_the_everyday_ones_first()
+    {
+        var root = CommandLineApp.BuildRoot(
+            new CommandBuilder(new Dictionary<string, string>(), TextWriter.Null, TextWriter.Null)
+        );
+        var names = root.Subcommands.Select(command => command.Name).ToList();
+
+        var lines = (await RunAsync("--help")).Output.Split('\n');
+
+        var listed = lines
+            .Where(line => line.StartsWith("  ", StringComparison.Ordinal))
+            .Select(line => line.Split(' ')[2])
+            .Where(names.Contains)
+            .ToList();
+        listed.ShouldBe(names.Except(["fsck", "scrub"]), ignoreOrder: true);
+        listed.Take(3).ShouldBe(["serve", "status", "check"]);
+        (await RunAsync("fsck", "--help")).Output.ShouldContain("--repair");
+    }
+
     private static async Task<(int ExitCode, string Output, string Errors)> RunAsync(params string[] arguments)
     {
         using var output = new StringWriter();

@@ -257,6 +257,7 @@ public sealed class EverydayCommandTests
         {
             ["BLEEPSTORE__SERVER__ADMIN_PORT"] = "off",
             ["BLEEPSTORE__LOGGING__LEVEL"] = "error",
+            ["BLEEPSTORE_RUNTIME_DIR"] = home.Path,
         };
         var serving = CommandLineApp.RunUntilStoppedAsync(
             ["serve", data, "--port", "0", "--ready-file", ready],

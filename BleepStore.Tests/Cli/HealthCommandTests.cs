@@ -15,6 +15,7 @@ public sealed class HealthCommandTests
         {
             url = server.Endpoint.ToString();
             (await RunAsync([], "health", "--url", url)).ShouldBe((0, ""));
+            (await RunAsync(new() { ["BLEEPSTORE__NO_SUCH_KEY"] = "1" }, "health", "--url", url)).ShouldBe((0, ""));
             (
                 await RunAsync(
                     new()

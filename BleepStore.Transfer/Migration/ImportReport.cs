@@ -61,7 +61,7 @@ internal sealed record ImportFinding(bool IsError, string Problem, string Advice
     public static readonly ImportFinding Unchecked = new(
         IsError: false,
         "Object data was not checked, because the import cannot read these storage backends",
-        "Run 'bleepstore fsck' before serving."
+        "Run 'bleepstore check' before serving."
     );
 
     public static readonly ImportFinding Dropped = new(

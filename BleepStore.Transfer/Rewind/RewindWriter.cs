@@ -209,7 +209,7 @@ internal sealed class RewindWriter(
 
         if (offset != record.Size)
         {
-            throw new InvalidDataException("some of its parts are missing, so run 'bleepstore fsck'");
+            throw new InvalidDataException("some of its parts are missing, so run 'bleepstore check'");
         }
 
         var complete = new CompleteUpload

@@ -332,7 +332,10 @@ internal sealed partial class VerifiedRequest
             // unsigned and invalid, the client then gets the error for an unsigned header.
             var declared = payload ?? PayloadDeclaration.ForPresigned(request);
             var credential = await GetActiveAsync(request, claim.Credential.AccessKey, token, cancellationToken);
-            var signingKey = GetSigningKey(credential, claim.Credential);
+            var signingKey =
+                request.IsLocalCommand && credential.IsRoot
+                    ? GetLocalKey(claim.Credential)
+                    : GetSigningKey(credential, claim.Credential);
             SignatureV4.Check(request, claim, declared.Text, credential, signingKey, options.AcceptsUnsortedValues);
             var now = time.GetUtcNow();
             credential.RecordUse(request, now);
@@ -344,6 +347,14 @@ internal sealed partial class VerifiedRequest
                 now
             );
         }
+
+        private static ReadOnlyMemory<byte> GetLocalKey(CredentialScope scope) =>
+            SigningKeyCache.Derive(
+                LocalCommandFeature.SigningSecret,
+                scope.Date,
+                scope.Region,
+                CredentialScope.Service
+            );
 
         private ReadOnlyMemory<byte> GetSigningKey(Credential credential, CredentialScope scope) =>
             _signingKeys.Get(

@@ -37,6 +37,9 @@ internal sealed record IncomingRequest
     /// <summary>True when the client's connection is encrypted.</summary>
     public bool IsTls { get; init; }
 
+    /// <summary>See <see cref="LocalCommandFeature"/>.</summary>
+    public bool IsLocalCommand { get; init; }
+
     /// <summary>The bucket from the path or host name, or null for a service-level request.</summary>
     public required string? Bucket { get; init; }
 

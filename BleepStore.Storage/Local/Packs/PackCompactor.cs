@@ -143,7 +143,7 @@ internal sealed class PackCompactor : IAsyncDisposable
         if (copy.IsCorrupt)
         {
             pack.CompactionFailure = (
-                "A blob is corrupt. Run a scrub to find it, and then restore or delete its object.",
+                "A blob is corrupt. Run 'bleepstore check --deep' to find it, and then restore or delete its object.",
                 pack.Usage?.Live
             );
             JobState.Current?.ReportPendingRetry();

@@ -286,7 +286,7 @@ internal sealed class PoolCensus(
 
         if (status.Lost.Blobs > 0)
         {
-            yield return $"{Blobs(status.Lost.Blobs)} too few intact shards to be restored. Start a scrub with POST /admin/scrub to list the affected objects.";
+            yield return $"{Blobs(status.Lost.Blobs)} too few intact shards to be restored. Run 'bleepstore check --deep' to list the affected objects.";
         }
 
         if (status.Unreadable.Blobs > status.Lost.Blobs)

@@ -18,7 +18,7 @@ public sealed class CliReferenceTests
 
         `bleepstore` without a command runs `serve`. Add `--help` to any command to list its options, or run `bleepstore --version` to print the version.
         Options override environment variables and the configuration file; see [Configuration](configuration.md).
-        Put options after the command. With `--data`, a command that calls a running server fails if that server keeps its metadata elsewhere.
+        Put options after the command. [Local commands](local-commands.md) explains how a command finds its server.
 
         Every command that prints a result accepts `--json`. A command that prints JSON by default also accepts `--table`.
         `--url` takes the S3 or the admin address, and the command finds the other port if it is reachable under its own number.

@@ -111,7 +111,7 @@ public sealed class CleanStoreTests : IDisposable
         output.ShouldBeEmpty();
         var line = errors.TrimEnd().Split('\n').ShouldHaveSingleItem();
         line.ShouldContain(Environment.ProcessId.ToString(CultureInfo.InvariantCulture));
-        line.ShouldContain("/admin/fsck");
+        line.ShouldContain("bleepstore check");
     }
 
     [Theory]

@@ -15,6 +15,7 @@ public sealed class LayeringTests
     [InlineData(
         "BleepStore.Admin",
         "BleepStore.Admin",
+        "Local",
         "Accounts",
         "Observability",
         "Live",

@@ -133,7 +133,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} found corrupt or missing object data."
-          description: Check the disk, and run a scrub to list the affected objects.
+          description: Check the disk, and run 'bleepstore check --deep' to list the affected objects.
 
       - alert: BleepStoreBackupFailed
         expr: bleepstore_backup_last_run_failed{job=~"bleepstore.*"} == 1
@@ -214,7 +214,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Disk {{ $labels.location }} of {{ $labels.job }} had {{ $labels.type }} errors."
-          description: The drive may be failing. Check its SMART data and the kernel log, and run a scrub.
+          description: The drive may be failing. Check its SMART data and the kernel log, and run 'bleepstore check --deep'.
 
       - alert: BleepStoreDiskSpaceLow
         expr: max by (namespace, job, location) (bleepstore_disk_available_bytes{job=~"bleepstore.*"} / bleepstore_disk_capacity_bytes{job=~"bleepstore.*"}) < 0.1
@@ -287,7 +287,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Object data of {{ $labels.job }} is missing on every node."
-          description: Check that all disks are mounted, then run fsck to list the affected objects.
+          description: Check that all disks are mounted, then run 'bleepstore check' to list the affected objects.
 
       - alert: BleepStoreScrubOverdue
         expr: bleepstore_cluster_scrub_age_seconds{job=~"bleepstore.*"} > 45 * 86400

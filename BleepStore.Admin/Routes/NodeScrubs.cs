@@ -1,0 +1,112 @@
+using System.Globalization;
+using System.Net;
+using System.Text.Json;
+using BleepStore.Cluster;
+using BleepStore.Maintenance.Integrity;
+using BleepStore.Provisioning.Store;
+using BleepStore.S3.Requests;
+
+namespace BleepStore.Admin.Routes;
+
+/// <summary>Starts, watches and stops the scrubs of a cluster's other nodes through their peer ports, and lets them do the same here.</summary>
+internal sealed class NodeScrubs(OpenedStore store, IntegrityChecks checks, ScrubOptions options, ReadOnlyMode readOnly)
+    : IHostedService
+{
+    public Task StartAsync(CancellationToken cancellationToken)
+    {
+        store.Cluster?.Health.PublishScrub(HandleAsync);
+        return Task.CompletedTask;
+    }
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Returns the other nodes that hold object data which only they can verify.</summary>
+    public async Task<ClusterPeer[]> ListAsync(CancellationToken cancellationToken) =>
+        store.Cluster is { } cluster && checks.IsScrubPerNode
+            ? [.. await cluster.ListPeersAsync(cancellationToken)]
+            : [];
+
+    /// <summary>Performs a request for <c>/admin/scrub</c> on another node. A scrub starts from the beginning there, and leaves the tiers out.</summary>
+    /// <param name="rate">The rate of a new scrub, or null for that node's <c>scrub.rate</c>.</param>
+    public async ValueTask<AdminResponse> SendAsync(
+        string node,
+        HttpMethod method,
+        long? rate,
+        bool withChecksums,
+        CancellationToken cancellationToken
+    )
+    {
+        if (Array.Find(await ListAsync(cancellationToken), peer => peer.Id == node) is not { } found)
+        {
+            return AdminResponse.NotFound("No other node with this ID holds object data.");
+        }
+
+        try
+        {
+            using var client = store.Cluster!.Health.Connect(found);
+            var query = string.Create(CultureInfo.InvariantCulture, $"?rate={rate}&checksums={withChecksums}");
+            var (status, text) = await client.SendScrubAsync(method, query, cancellationToken);
+            return status switch
+            {
+                HttpStatusCode.OK or HttpStatusCode.Accepted => new AdminResponse(
+                    (int)status,
+                    new IntegrityRoutes.ScrubView(JsonElement.Parse(text), ScrubbedUpTo: null, LastScrubbed: null)
+                ),
+                HttpStatusCode.Conflict => AdminResponse.Conflict(text),
+                _ => Unavailable(
+                    $"The node responded with status {(int)status}. It may be starting, or run an earlier release."
+                ),
+            };
+        }
+        catch (Exception e) when (e is HttpRequestException or IOException or JsonException)
+        {
+            return Unavailable($"The node is unreachable: {e.Message}");
+        }
+    }
+
+    private static AdminResponse Unavailable(string message) =>
+        AdminResponse.Error(StatusCodes.Status502BadGateway, "NodeUnavailable", message);
+
+    private async Task HandleAsync(HttpContext context)
+    {
+        if (HttpMethods.IsDelete(context.Request.Method))
+        {
+            await checks.Scrub.StopAsync();
+        }
+        else if (HttpMethods.IsPost(context.Request.Method))
+        {
+            if (TryStart(context.Request.Query) is { } conflict)
+            {
+                context.Response.StatusCode = StatusCodes.Status409Conflict;
+                await context.Response.WriteAsync(conflict, context.RequestAborted);
+                return;
+            }
+
+            context.Response.StatusCode = StatusCodes.Status202Accepted;
+        }
+
+        var view = IntegrityRoutes.View(checks.Scrub.Run);
+        var json = JsonSerializer.Serialize(view, AdminResponse.Json.GetTypeInfo(view.GetType()));
+        await context.Response.WriteAsync(json, context.RequestAborted);
+    }
+
+    // Returns the reason that no scrub was started, or null.
+    private string? TryStart(IQueryCollection query)
+    {
+        if (!readOnly.IsEnabled && readOnly.Rejects(HttpMethods.Post))
+        {
+            return ReadOnlyMode.HoldMessage;
+        }
+
+        var rate = long.TryParse(query["rate"].ToString(), CultureInfo.InvariantCulture, out var given)
+            ? given
+            : options.Rate;
+        var started = checks.TryStartScrub(
+            rate,
+            query["checksums"] == bool.TrueString,
+            fromStart: true,
+            leavesTiers: true
+        );
+        return started is null ? IntegrityRoutes.ScrubRunning : null;
+    }
+}

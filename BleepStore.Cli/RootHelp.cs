@@ -1,0 +1,61 @@
+using System.CommandLine;
+using System.Text;
+
+namespace BleepStore.Cli;
+
+/// <summary>The top-level help page, which groups the commands by task.</summary>
+internal static class RootHelp
+{
+    /// <summary>The everyday commands come first.</summary>
+    public static readonly (string Title, string[] Commands)[] Groups =
+    [
+        ("Everyday commands", ["serve", "status", "check", "bucket", "user", "backup", "restore"]),
+        ("Configure and diagnose", ["config", "restart", "health", "trace", "events"]),
+        ("Control access and encryption", ["group", "policy", "ldap", "key"]),
+        ("Manage disks and nodes", ["disk", "cluster", "tier", "storage", "orphans"]),
+        ("Replicate and migrate", ["replication", "site", "import", "meta", "server"]),
+        ("Tools", ["dev", "completion"]),
+    ];
+
+    /// <summary>Commands that still work and have their own help pages, but that <c>check</c> has replaced.</summary>
+    public static readonly string[] Replaced = ["fsck", "scrub"];
+
+    public static string Describe(Command root)
+    {
+        var text = new StringBuilder();
+        text.AppendLine(root.Description);
+        text.AppendLine();
+        text.AppendLine("Usage:");
+        text.AppendLine("  bleepstore [command] [options]");
+        text.AppendLine();
+        var width = root.Subcommands.Max(command => command.Name.Length);
+        foreach (var (title, names) in Groups)
+        {
+            var commands = names.Select(name => root.Subcommands.First(command => command.Name == name));
+            AppendSection(text, title, width, commands.Select(command => (command.Name, Summarize(command))));
+        }
+
+        var options = root
+            .Options.Where(option => !option.Hidden)
+            .Select(option => (Syntax: Syntax(option), Text: option.Description ?? ""))
+            .ToList();
+        AppendSection(text, "Options without a command", options.Max(option => option.Syntax.Length), options);
+        return text.ToString();
+    }
+
+    private static void AppendSection(StringBuilder text, string title, int width, IEnumerable<(string, string)> rows)
+    {
+        text.Append(title).AppendLine(":");
+        foreach (var (name, description) in rows)
+        {
+            text.Append("  ").Append(name.PadRight(width + 2)).AppendLine(description);
+        }
+
+        text.AppendLine();
+    }
+
+    private static string Summarize(Command command) => (command.Description ?? "").Split(". ")[0].TrimEnd('.');
+
+    private static string Syntax(Option option) =>
+        option.HelpName is { } value ? $"{option.Name} <{value}>" : option.Name;
+}
