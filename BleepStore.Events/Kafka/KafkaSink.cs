@@ -106,7 +106,9 @@ internal sealed class KafkaSink : IConnectedSink
         {
             Key = message.Subject,
             Value = message.Body.ToArray(),
-            Timestamp = new Timestamp(message.Time),
+
+            // Retention and age limits apply to this time, so an old event must not carry its own.
+            Timestamp = Timestamp.Default,
             Headers =
             [
                 new Header("id", Encoding.UTF8.GetBytes(message.Id)),

@@ -28,6 +28,19 @@ public sealed class KafkaSinkTests(SharedBrokers brokers) : EventSinkContract(br
     }
 
     [Fact]
+    public async Task The_record_of_an_old_event_has_the_time_of_its_delivery()
+    {
+        var broker = (KafkaMockCluster)await GetBrokerAsync();
+        await using var sink = Sinks.Create(Kind, broker.SettingsFor("redriven"));
+        var old = Sinks.Message("evt_1", "photos/a", "{}") with { Time = DateTimeOffset.UnixEpoch.AddYears(30) };
+
+        await sink.PublishAsync(old, Cancelled);
+
+        await broker.ReadAsync("redriven", Cancelled);
+        broker.LastReadTime.ShouldBeGreaterThan(old.Time.UtcDateTime.AddYears(20));
+    }
+
+    [Fact]
     public async Task Each_type_can_have_a_topic()
     {
         var broker = await GetBrokerAsync();

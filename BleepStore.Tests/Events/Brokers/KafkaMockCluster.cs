@@ -34,6 +34,9 @@ internal sealed partial class KafkaMockCluster : IBroker
 
     public string Addresses => Marshal.PtrToStringUTF8(rd_kafka_mock_cluster_bootstraps(_cluster))!;
 
+    /// <summary>The timestamp of the record that was read last.</summary>
+    public DateTime LastReadTime { get; private set; }
+
     public IReadOnlyDictionary<string, string> SettingsFor(string name) =>
         new Dictionary<string, string> { ["brokers"] = Addresses, ["topic"] = name };
 
@@ -93,6 +96,7 @@ internal sealed partial class KafkaMockCluster : IBroker
             }
             else
             {
+                LastReadTime = result.Message.Timestamp.UtcDateTime;
                 received.Add(
                     new ReceivedEvent(
                         Header(result, "id")!,
