@@ -73,6 +73,16 @@ internal sealed class VaultLogins(TimeProvider time)
             : new KeyServiceException($"{rejection} Check the role and its secret.") { IsDenied = true };
     }
 
+    // A role that is locked already responds with 403, and does not count the attempt. Vault checks the client's address after it has
+    // accepted the secret ID, so that failure does not count either, but it spends one of a limited number of uses.
+    private static bool IsCostly(VaultLogin login, VaultResponse? response) =>
+        login.Method == VaultMethod.AppRole
+        && response is { Status: HttpStatusCode.BadRequest }
+        && (login.HasLimitedUses || !IsAddressRejected(response));
+
+    private static bool IsAddressRejected(VaultResponse response) =>
+        response.Error.Contains("CIDR restrictions", StringComparison.Ordinal);
+
     // Vault names a mismatch with the role, but hides why a token review has failed. The kubelet cannot refresh the token without the API either.
     private static bool MayBeKubernetesOutage(VaultLogin login, VaultResponse response) =>
         login.Method == VaultMethod.Kubernetes
@@ -109,10 +119,7 @@ internal sealed class VaultLogins(TimeProvider time)
         }
         catch (KeyServiceException e)
         {
-            // A role that is locked already responds with 403, and does not count the attempt.
-            var countsTowardLockout =
-                login.Method == VaultMethod.AppRole && response?.Status == HttpStatusCode.BadRequest;
-            Remember(key, e, countsTowardLockout ? AfterWrongSecret : AfterOtherFailure);
+            Remember(key, e, IsCostly(login, response) ? AfterWrongSecret : AfterOtherFailure);
             throw;
         }
     }

@@ -87,6 +87,28 @@ public sealed class VaultLoginTests : IDisposable
     }
 
     [Fact]
+    public async Task A_login_from_a_forbidden_address_is_retried_soon_unless_that_spends_a_limited_use()
+    {
+        await using var vault = await StartWithAppRoleAsync();
+        await NewSecretIdAsync(vault);
+        await vault.PostAsync(Role, new() { ["secret_id_bound_cidrs"] = "192.0.2.0/24" });
+        var service = ServiceOf(new VaultLogins(_time).GetClient(AppRole(vault)));
+        var limited = ServiceOf(new VaultLogins(_time).GetClient(AppRole(vault) with { HasLimitedUses = true }));
+        await ShouldFailAsync(WrapAsync(limited), isDenied: true, "CIDR restrictions");
+
+        // Five wrong secret IDs would lock the role.
+        for (var attempt = 0; attempt < 7; attempt++)
+        {
+            await ShouldFailAsync(WrapAsync(service), isDenied: true, "CIDR restrictions");
+            _time.Advance(TimeSpan.FromSeconds(15));
+        }
+
+        await vault.PostAsync(Role, new() { ["secret_id_bound_cidrs"] = "127.0.0.0/8" });
+        await WrapAsync(service);
+        await ShouldFailAsync(WrapAsync(limited), isDenied: true, "CIDR restrictions");
+    }
+
+    [Fact]
     public async Task A_trial_leaves_no_token_and_spends_no_limited_use()
     {
         await using var vault = await StartWithAppRoleAsync();
