@@ -98,7 +98,13 @@ internal static class ExternalUserOptions
             text => text.Length == 0 || LdapFilterParser.IsAttribute(text),
             "an attribute name"
         );
-        if (settings.Read(Section + "id_attribute", "", attribute) is { Length: > 0 } id)
+        var id = settings.Read(Section + "id_attribute", "", attribute);
+        if (settings.Read(Section + "id_attribute_is_stable", false, SettingTypes.Flag))
+        {
+            ldap = ldap with { StableIdAttribute = id };
+        }
+
+        if (id.Length > 0)
         {
             ldap = ldap.IsNameAttribute(id)
                 ? ldap with
@@ -158,6 +164,12 @@ internal static class ExternalUserOptions
                 "group_base_dn",
                 "must be set to use groups."
             ),
+            (ldap.StableIdAttribute is "", "id_attribute_is_stable", "requires id_attribute."),
+            (
+                ldap is { StableIdAttribute: not null, FormerIdAttribute: not null },
+                "id_attribute_is_stable",
+                "cannot be set for an attribute that user_filter compares with the login name."
+            ),
             (ldap.MaxOutage < 3 * ldap.SyncInterval, "max_outage", "must be at least three times sync_interval."),
         ];
         foreach (var (_, key, reason) in rules.Where(rule => rule.IsWrong))
@@ -169,7 +181,8 @@ internal static class ExternalUserOptions
         {
             settings.Warn(
                 Section + "id_attribute",
-                "is ignored, because a name can pass to another person. Remove it, or choose a stable ID."
+                "is ignored, because a name can pass to another person. Remove it, or choose a stable ID. "
+                    + "If this directory keeps an ID in it, as Authentik does in uid, set id_attribute_is_stable."
             );
         }
 

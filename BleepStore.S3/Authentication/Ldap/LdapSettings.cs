@@ -50,6 +50,9 @@ internal sealed record LdapSettings(
     /// <summary>The configured <c>id_attribute</c> if it holds a name. It only connects the records of release 0.3 to their stable IDs.</summary>
     public string? FormerIdAttribute { get; init; }
 
+    /// <summary>The <c>id_attribute</c> if the operator vouches that it is an ID, although other directories keep a name in it.</summary>
+    public string? StableIdAttribute { get; init; }
+
     /// <summary>False to use <c>ldap://</c> servers without TLS.</summary>
     public bool UsesStartTls { get; init; } = true;
 
@@ -76,6 +79,7 @@ internal sealed record LdapSettings(
     /// <summary>Returns whether an attribute holds a name, which can pass to another person.</summary>
     public bool IsNameAttribute(string attribute) =>
         NameAttributes
+            .Where(name => !name.Equals(StableIdAttribute, StringComparison.OrdinalIgnoreCase))
             .Concat(UserFilter.LoginAttributes.Select(login => login.Name))
             .Except(StandardIdAttributes, StringComparer.OrdinalIgnoreCase)
             .Contains(attribute, StringComparer.OrdinalIgnoreCase);

@@ -1,8 +1,10 @@
+using BleepStore.Configuration;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Ldap;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 using static BleepStore.Tests.S3.Identities.Ldap.LdapSite;
 using static BleepStore.Tests.S3.Identities.Ldap.OpenLdapServer;
@@ -72,6 +74,44 @@ public sealed class DirectoryNameTests
         (await site.TrySignInAsync("bob")).ShouldRefuse(400, "InvalidParameterValue");
         await site.SyncAsync();
         (await CanWriteAsync(bob)).ShouldBeFalse();
+    }
+
+    [Fact]
+    public async Task A_uid_that_is_declared_stable_identifies_a_user_as_it_does_in_Authentik()
+    {
+        const string dn = "cn=carol," + People;
+        await using var ldap = await OpenLdapServer.StartAsync();
+        await ldap.ChangeAsync(
+            Entry(dn, "objectClass: inetOrgPerson", "cn: carol", "sn: Example", "uid: 5f1e", "userPassword: secret")
+        );
+        await ldap.RestartAsync("access to attrs=entryUUID by * none");
+        await using var site = await LdapSite.StartAsync(ldap.Configure, DeclareStable, options =>
+            options.Set("auth.ldap.user_filter", "(cn=%s)")
+        );
+
+        // Release 0.3 stored the ID in this form.
+        var stored = IdentityEditor.NewRecord(site.Server.AccessKey, IdentityKind.User, "carol") with
+        {
+            Directory = new DirectoryLink("uid:35663165", dn, "carol"),
+        };
+        await site
+            .Server.Services.GetRequiredService<IMetadataStore>()
+            .ExecuteAsync(new CreateIdentity { Time = site.Time.GetUtcNow(), Identity = stored }, Token);
+        await site.AllowAsync("--user", "carol");
+        var session = await site.SignInAsync("carol", "secret");
+        (await session.StsAsync("GetCallerIdentity"))["Arn"]!.ShouldEndWith(":user/carol");
+
+        await ldap.RenameAsync(dn, "cn=caroline");
+        await site.SyncAsync();
+        (await CanWriteAsync(session)).ShouldBeTrue();
+
+        var asLogin = await Should.ThrowAsync<ConfigurationException>(() =>
+            LdapSite.StartAsync(ldap.Configure, DeclareStable)
+        );
+        asLogin.Message.ShouldContain("compares with the login name");
+
+        static void DeclareStable(TestServerOptions options) =>
+            options.Set("auth.ldap.id_attribute", "uid").Set("auth.ldap.id_attribute_is_stable", "true");
     }
 
     [Fact]
