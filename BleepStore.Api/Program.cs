@@ -1,7 +1,11 @@
 using BleepStore.Api.CommandLine;
+using BleepStore.Cli;
 using BleepStore.Configuration.Sources;
 using BleepStore.Maintenance.Background;
 
+// A server must survive SIGHUP from its first moment to its last. Other commands end with their terminal.
+var isServer = args is [] or ["serve" or "server" or "minio" or ['-', ..], ..];
+using var hangups = isServer ? new ReloadSignal() : null;
 NativeHeap.ApplyLimits();
 if (OperatingSystem.IsWindows())
 {

@@ -3,6 +3,7 @@ using BleepStore.Cluster;
 using BleepStore.Configuration.Declarations;
 using BleepStore.Configuration.Reading;
 using BleepStore.Configuration.Sections;
+using BleepStore.Configuration.Sources;
 using BleepStore.Events.Delivery;
 using BleepStore.Maintenance.Background;
 using BleepStore.Maintenance.Integrity;
@@ -64,6 +65,9 @@ internal sealed record BleepStoreOptions
     /// <summary>The effective value and source of every setting, for <c>/admin/config</c>.</summary>
     public ImmutableArray<EffectiveSetting> Effective { get; init; } = [];
 
+    /// <summary>The secrets that a running server reads again from their files.</summary>
+    public SecretFiles Secrets { get; init; } = new();
+
     /// <summary>Warnings about settings that have no effect. A warning never includes the setting's value.</summary>
     public ImmutableArray<string> Warnings { get; init; } = [];
 
@@ -78,6 +82,19 @@ internal sealed record BleepStoreOptions
 
     public string RootKeyPath =>
         Encryption.RootKeyFile ?? Path.Join(Path.GetDirectoryName(Path.GetFullPath(Metadata.SqlitePath)), "root.key");
+
+    /// <summary>Returns <see cref="Effective"/> with the values that the <see cref="Secrets"/> have or will get without a restart.</summary>
+    /// <param name="reread">False to use what the files held when they were last read.</param>
+    public ImmutableArray<EffectiveSetting> ListCurrentSettings(bool reread)
+    {
+        var latest = Secrets.ListLatest(reread);
+        return
+        [
+            .. Effective.Select(setting =>
+                latest.TryGetValue(setting.Key, out var value) ? setting with { Value = value } : setting
+            ),
+        ];
+    }
 
     /// <summary>
     /// Returns a copy of these options with clustering turned off. The copy uses the same directories. It keeps a shared database,

@@ -222,6 +222,7 @@ internal static class ConfigurationLoader
             ? options with
             {
                 Effective = settings.Effective,
+                Secrets = settings.Secrets,
                 Warnings = warnings,
                 KeyWarnings = settings.Warnings,
             }

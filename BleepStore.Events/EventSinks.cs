@@ -62,6 +62,9 @@ public sealed record SinkSetting(string Name, string? Default, string Allowed, F
     public bool IsSecret { get; init; }
 
     internal SinkSettingFormat Format { get; init; }
+
+    /// <summary>For a secret address, returns the part that is not a credential, and that cannot change without a restart.</summary>
+    internal Func<string, string>? DestinationOf { get; init; }
 }
 
 /// <summary>How a setting is written in the configuration.</summary>
@@ -95,6 +98,29 @@ public sealed class SinkSettings(IReadOnlyDictionary<string, string> values)
 {
     /// <summary>The value, or null if it is not set and has no default.</summary>
     public string? this[string name] => values.GetValueOrDefault(name);
+
+    /// <summary>The joined values of <see cref="SecretNames"/>, or null.</summary>
+    internal RotatingSecret? Secret { get; init; }
+
+    /// <summary>The settings that come from files.</summary>
+    internal ImmutableArray<string> SecretNames { get; init; } = [];
+
+    /// <summary>Returns the settings for a value of <see cref="Secret"/>. For the initial value, that is this instance.</summary>
+    internal SinkSettings WithSecrets(string secret)
+    {
+        if (secret == RotatingSecret.Join(SecretNames.Select(name => values[name])))
+        {
+            return this;
+        }
+
+        var changed = new Dictionary<string, string>(values, StringComparer.Ordinal);
+        foreach (var (name, value) in SecretNames.Zip(RotatingSecret.Split(secret)))
+        {
+            changed[name] = value;
+        }
+
+        return new SinkSettings(changed);
+    }
 
     /// <summary>Returns the entries of a <see cref="SinkSettingFormat.Map"/> setting.</summary>
     internal Dictionary<string, string> GetMap(string name) =>

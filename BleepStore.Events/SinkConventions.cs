@@ -18,6 +18,10 @@ internal static class SinkConventions
     /// <summary>Removes credentials from a list of URLs.</summary>
     public static string WithoutSecrets(string[] urls) => string.Join(", ", urls.Select(url => new Uri(url).Authority));
 
+    /// <summary>Removes only the user names and passwords from a URL, or from a list of URLs.</summary>
+    public static string WithoutUserInfo(string urls) =>
+        string.Join("://", urls.Split("://").Select(rest => rest[(rest.Split('/')[0].LastIndexOf('@') + 1)..]));
+
     /// <summary>Creates the exception for an unavailable broker.</summary>
     public static EventSinkUnavailableException Unavailable(
         string broker,

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using BleepStore.Common;
 
 namespace BleepStore.WebConsole;
 
@@ -9,7 +10,7 @@ namespace BleepStore.WebConsole;
 internal sealed record ConsoleOidcOptions(
     string Issuer,
     string ClientId,
-    string? ClientSecret,
+    RotatingSecret? ClientSecret,
     ImmutableArray<string> Roles,
     ImmutableArray<string> Scopes,
     string DisplayName

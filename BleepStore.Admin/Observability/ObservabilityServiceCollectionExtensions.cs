@@ -1,5 +1,6 @@
 using BleepStore.Admin.Observability.Health;
 using BleepStore.Admin.Observability.Metrics;
+using BleepStore.Common;
 using BleepStore.Maintenance.Lifecycle;
 using BleepStore.S3.Operations.OpenApi;
 using BleepStore.S3.Pipeline;
@@ -24,7 +25,7 @@ internal sealed record ObservabilitySettings(
     bool MetricsPublic = false,
     bool HealthCheck = true,
     bool AccessLog = true,
-    string? AdminToken = null,
+    RotatingSecret? AdminToken = null,
     string Region = "us-east-1"
 )
 {

@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using System.Text;
 using BleepStore.Configuration;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
@@ -17,11 +15,6 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
 {
     private const string BearerScheme = "Bearer ";
     private const string SignatureScheme = "AWS4-HMAC-SHA256 ";
-
-    // Comparing hashes keeps the comparison constant-time for any token length.
-    private readonly byte[]? _tokenHash = options.Server.AdminToken is { } token
-        ? SHA256.HashData(Encoding.UTF8.GetBytes(token))
-        : null;
 
     /// <summary>
     /// Authenticates a request. Returns null if the caller is not an administrator. Otherwise, returns the payload mode, which says how to
@@ -55,8 +48,11 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
         {
             record.Principal = "admin token";
 
-            // The token cannot change while the server runs.
-            return new Administrator(new PayloadMode.Unsigned(), _ => ValueTask.CompletedTask);
+            return new Administrator(new PayloadMode.Unsigned(), _ =>
+                IsToken(authorization[BearerScheme.Length..])
+                    ? ValueTask.CompletedTask
+                    : throw new S3Exception(S3Errors.AccessDenied)
+            );
         }
 
         // Presigned URLs are rejected because they would give admin access to anyone with the URL.
@@ -75,9 +71,7 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
     }
 
     /// <summary>Returns true if an admin token is configured and the value matches it.</summary>
-    public bool IsToken(string sent) =>
-        _tokenHash is not null
-        && CryptographicOperations.FixedTimeEquals(SHA256.HashData(Encoding.UTF8.GetBytes(sent)), _tokenHash);
+    public bool IsToken(string sent) => options.Server.AcceptedToken.Verify(sent);
 
     private async ValueTask<Administrator?> VerifyAsync(
         IncomingRequest request,
@@ -125,5 +119,5 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
 }
 
 /// <summary>The result of authenticating an admin request.</summary>
-/// <param name="Recheck">Throws if the root credentials have changed, which another server that shares the store can cause.</param>
+/// <param name="Recheck">Throws if the admin token or the root credentials have changed.</param>
 internal sealed record Administrator(PayloadMode Payload, Recheck Recheck);

@@ -26,6 +26,7 @@ internal static class ServeCommand
     )
     {
         using var signals = new StopSignals(cancellationToken);
+        using var reloads = new ReloadSignal();
         try
         {
             var options = CommonOptions.Load(arguments.File, arguments.Environment, arguments.Flags, errors);
@@ -50,6 +51,9 @@ internal static class ServeCommand
             );
             var local = server.Services.GetRequiredService<LocalAccess>();
             local.Publish(server.S3Url.Port, server.AdminUrl?.Port, arguments.Flags, arguments.Environment);
+
+            // A file system that hangs must delay neither the startup nor the shutdown.
+            _ = Task.Run(() => reloads.RunAsync(server.Secrets.Reload), CancellationToken.None);
             if (arguments.ReadyFile is { } path)
             {
                 ReadyFile.Write(path, server.S3Url, server.AdminUrl);

@@ -17,10 +17,29 @@ internal sealed partial class CertificateRenewal(
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
+    private readonly Lock _lock = new();
     private bool _hasLoggedExpiry;
 
     /// <summary>Reloads the certificate if it changed, and warns once if it expires soon.</summary>
     public void Check()
+    {
+        lock (_lock)
+        {
+            CheckFiles();
+        }
+    }
+
+    /// <summary>Loads changed files at once. <see cref="Check"/> loads them only when it finds them for the second time.</summary>
+    public void Reload()
+    {
+        Check();
+        Check();
+    }
+
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
+        jobs.RunAsync(Job.Every("certificate_renewal", Interval, Step), stoppingToken);
+
+    private void CheckFiles()
     {
         if (certificates.TryReload(out var error))
         {
@@ -42,9 +61,6 @@ internal sealed partial class CertificateRenewal(
             Log.Expiring(logger, certificates.Certificate.Subject, FormatUtc(certificates.Certificate.NotAfter));
         }
     }
-
-    protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
-        jobs.RunAsync(Job.Every("certificate_renewal", Interval, Step), stoppingToken);
 
     private void Step()
     {

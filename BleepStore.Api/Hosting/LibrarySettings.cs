@@ -90,7 +90,7 @@ internal static class LibrarySettings
             options.Observability.MetricsPublic,
             options.Observability.HealthCheck,
             options.Logging.AccessLog,
-            options.Server.AdminToken,
+            options.Server.AcceptedToken,
             options.Server.Region
         )
         {

@@ -25,8 +25,14 @@ internal static class RedisClients
             var transport = new RedisTransport(settings);
             AddClient(builder, target, settings.Get("url"), transport);
             builder.Services.AddSingleton(services => new HostedSink(target, () =>
-                new RedisSink(settings, transport, () => ResolveAsync(services, target))
+                RotatingSink.Create(settings, current => CreateSink(services, current))
             ));
+
+            // The integration's client is a singleton with the credentials of the startup.
+            RedisSink CreateSink(IServiceProvider services, SinkSettings current) =>
+                current == settings && settings.Secret is not { WasReplaced: true }
+                    ? new RedisSink(settings, transport, () => ResolveAsync(services, target))
+                    : new RedisSink(current);
         }
     }
 

@@ -47,6 +47,11 @@ internal sealed partial class ServerHost : IAsyncDisposable
         _options = options;
         _time = time;
         _jobs = Services.GetRequiredService<JobRunner>();
+        Secrets = new SecretReloader(
+            options.Secrets,
+            Services.GetService<CertificateRenewal>(),
+            Services.GetRequiredService<ILogger<SecretReloader>>()
+        );
         var bound = application
             .Services.GetRequiredService<IServer>()
             .Features.GetRequiredFeature<IServerAddressesFeature>()
@@ -66,6 +71,8 @@ internal sealed partial class ServerHost : IAsyncDisposable
 
     /// <summary>Canceled when the server stops, including after a fatal background failure.</summary>
     public CancellationToken Stopping => Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+
+    public SecretReloader Secrets { get; }
 
     public IServiceProvider Services => _application.Services;
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using BleepStore.Common;
 using BleepStore.Configuration.Sources;
 using BleepStore.Configuration.Values;
 using BleepStore.S3.Rules.Policies;
@@ -17,6 +18,9 @@ internal sealed record EffectiveSetting(string Key, string Value, string? Origin
 {
     /// <summary>The secret file that holds the value, or null.</summary>
     public string? File { get; init; }
+
+    /// <summary>The key of the map that this is an entry of, or null. The user chooses the rest of such a key.</summary>
+    public string? Map { get; init; }
 }
 
 /// <summary>Reads typed values from the configuration and collects all errors. Keys that are set but never read are reported as unknown.</summary>
@@ -40,6 +44,9 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     /// <summary>The effective value of every key read so far.</summary>
     public ImmutableArray<EffectiveSetting> Effective => [.. _effective];
 
+    /// <summary>The settings read so far that came from files.</summary>
+    public SecretFiles Secrets { get; } = new();
+
     /// <summary>Every key read so far, with list indexes replaced by <c>*</c>.</summary>
     public IReadOnlyCollection<string> Known => _known;
 
@@ -62,7 +69,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
         _known.Add(Pattern(key));
         var text =
             key == _assumedTrue ? "true"
-            : isSecret || allowsFile ? FindValueOrFile(key)
+            : isSecret || allowsFile ? FindValueOrFile(key, content => type.Parse(content, out _))
             : configuration[PathOf(key)];
         if (text is null)
         {
@@ -106,12 +113,25 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
         return value;
     }
 
+    /// <summary>Returns a secret that has been read, in a form that follows its file. See <see cref="SecretPart"/>.</summary>
+    public RotatingSecret Watch(string key, Func<string, string>? destinationOf = null) =>
+        Secrets.Watch(new SecretPart(key, ValueOf(key), destinationOf));
+
+    /// <summary>Returns the <c>access_key_id</c> and <c>secret_access_key</c> of a section as one secret that follows their files.</summary>
+    public RotatingSecret WatchAwsKeys(string section)
+    {
+        string[] keys = [section + ".access_key_id", section + ".secret_access_key"];
+        return Secrets.Watch([.. keys.Select(key => new SecretPart(key, ValueOf(key)))]);
+    }
+
+    private string ValueOf(string key) => _effective.FindLast(setting => setting.Key == key)?.Value ?? "";
+
     /// <summary>Returns the text of a file that a setting names.</summary>
     public string ReadFile(string path) =>
         AllowsFiles ? ConfigurationText.Read(path) : throw new ConfigurationException(FilesForbidden);
 
     // If both KEY and KEY_file are set, use the one whose configuration source has the higher precedence.
-    private string? FindValueOrFile(string key)
+    private string? FindValueOrFile(string key, Func<string, bool> isValid)
     {
         var fileKey = key + SecretFile.Suffix;
         _known.Add(Pattern(fileKey));
@@ -120,6 +140,11 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
         );
         if (provider is null || !provider.TryGet(PathOf(fileKey), out var path) || path is null)
         {
+            if ((provider as ISettingOrigin)?.FindFile(PathOf(key)) is { } file)
+            {
+                Secrets.Add(key, file, isValid);
+            }
+
             return configuration[PathOf(key)];
         }
 
@@ -133,12 +158,18 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
         }
 
         _fromFile[key] = path;
-        return ReadSecretFile(fileKey, path);
+        return ReadSecretFile(key, fileKey, path, isValid);
     }
 
-    private string? ReadSecretFile(string fileKey, string path)
+    private string? ReadSecretFile(string key, string fileKey, string path, Func<string, bool> isValid)
     {
+        var pipesBefore = ConfigurationText.PipesRead;
         var (secret, error) = AllowsFiles ? SecretFile.Read(fileKey, path) : (null, FilesForbidden);
+        if (secret is not null && ConfigurationText.PipesRead == pipesBefore)
+        {
+            Secrets.Add(key, path, isValid);
+        }
+
         if (error is not null)
         {
             Reject(fileKey, error, isSecret: true);
@@ -250,13 +281,16 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
                     .Replace(':', '.')
                     .Replace('_', '.')
                     .ToLowerInvariant();
-                if (
-                    provider.TryGet(path, out var text)
-                    && text is not null
-                    && (isFile ? ReadSecretFile($"{key}.{relative}", text) : text) is { } value
-                )
+                if (!provider.TryGet(path, out var text) || text is null)
                 {
-                    found[name] = new($"{key}.{name}", value, (provider as ISettingOrigin)?.OriginOf(path), isSecret);
+                    continue;
+                }
+
+                var entry = $"{key}.{name}";
+                Secrets.Remove(entry);
+                if ((isFile ? ReadSecretFile(entry, $"{key}.{relative}", text, _ => true) : text) is { } value)
+                {
+                    found[name] = new(entry, value, (provider as ISettingOrigin)?.OriginOf(path), isSecret) { Map = key };
                 }
             }
         }

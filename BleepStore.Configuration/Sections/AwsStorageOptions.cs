@@ -1,3 +1,4 @@
+using BleepStore.Common;
 using BleepStore.Configuration.Reading;
 using BleepStore.Storage.Gateways;
 
@@ -23,6 +24,9 @@ internal sealed record AwsStorageOptions(
 
     public bool UseManagedIdentity { get; init; }
 
+    /// <summary>Both keys in a form that follows their files.</summary>
+    public RotatingSecret? Keys { get; init; }
+
     /// <summary>Reads the section below <paramref name="parent"/>, which is <c>storage</c> or a tier.</summary>
     public static AwsStorageOptions Read(SettingReader settings, bool isUsed, string parent = "storage")
     {
@@ -38,6 +42,7 @@ internal sealed record AwsStorageOptions(
         )
         {
             Naming = StorageOptions.ReadNaming(settings, key + ".naming"),
+            Keys = settings.WatchAwsKeys(key),
         };
         if (isUsed && options.Bucket is null)
         {

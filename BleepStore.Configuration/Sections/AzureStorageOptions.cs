@@ -1,4 +1,6 @@
+using BleepStore.Common;
 using BleepStore.Configuration.Reading;
+using BleepStore.Storage.Azure;
 using BleepStore.Storage.Gateways;
 
 namespace BleepStore.Configuration.Sections;
@@ -16,6 +18,9 @@ internal sealed record AzureStorageOptions(string? Container, string? Account, s
     /// <summary>The blob service URL, or null to derive it from the account name.</summary>
     public string? EndpointUrl { get; init; }
 
+    /// <summary>The connection string in a form that follows its file.</summary>
+    public RotatingSecret? Secret { get; init; }
+
     /// <summary>Reads the section below <paramref name="parent"/>, which is <c>storage</c> or a tier.</summary>
     public static AzureStorageOptions Read(SettingReader settings, bool isUsed, string parent = "storage")
     {
@@ -28,6 +33,7 @@ internal sealed record AzureStorageOptions(string? Container, string? Account, s
         )
         {
             Naming = StorageOptions.ReadNaming(settings, key + ".naming"),
+            Secret = settings.Watch(key + ".connection_string", text => AzureObjectStorage.DestinationOf(text)),
             EndpointUrl = settings.Read(key + ".endpoint_url", null, SettingTypes.OptionalText),
         };
         if (options.EndpointUrl is not null && options.ConnectionString is not null)

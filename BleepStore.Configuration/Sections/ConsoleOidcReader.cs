@@ -52,7 +52,7 @@ internal static class ConsoleOidcReader
         return new(
             issuer,
             clientId ?? "",
-            string.IsNullOrEmpty(secret) ? null : secret,
+            string.IsNullOrEmpty(secret) ? null : settings.Watch(Section + "client_secret"),
             roles,
             scopes.IsEmpty ? ["profile", "email"] : scopes,
             displayName

@@ -26,7 +26,7 @@ internal static class EtcdSettings
         ];
         prefix = settings.Read(section + ".prefix", prefix, SettingTypes.Text);
         var name = settings.Read(section + ".username", null, SettingTypes.OptionalText);
-        var password = settings.Read(section + ".password", null, SettingTypes.OptionalText, isSecret: true);
+        _ = settings.Read(section + ".password", null, SettingTypes.OptionalText, isSecret: true);
         var files = new TlsFiles(
             settings.Read(section + ".ca_file", null, SettingTypes.OptionalText),
             settings.Read(section + ".cert_file", null, SettingTypes.OptionalText),
@@ -39,7 +39,7 @@ internal static class EtcdSettings
                 section,
                 endpoints,
                 prefix,
-                name is null ? null : new EtcdUser(name, password ?? ""),
+                name is null ? null : new EtcdUser(name, settings.Watch(section + ".password")),
                 files
             );
     }

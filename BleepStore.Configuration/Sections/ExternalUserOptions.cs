@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using BleepStore.Common;
 using BleepStore.Configuration.Reading;
 using BleepStore.Configuration.Values;
 using BleepStore.Metadata.Records;
@@ -60,7 +61,7 @@ internal static class ExternalUserOptions
         var ldap = new LdapSettings(
             ToUrls(servers),
             settings.Read(Section + "bind_dn", null, SettingTypes.OptionalText) ?? "",
-            settings.Read(Section + "bind_password", null, SettingTypes.OptionalText, isSecret: true) ?? "",
+            ReadPassword(settings),
             ReadBases(settings, "user_base_dn"),
             ReadFilter(settings, "user_filter") ?? LdapFilter.Any
         )
@@ -130,6 +131,12 @@ internal static class ExternalUserOptions
         return ldap;
     }
 
+    private static RotatingSecret ReadPassword(SettingReader settings)
+    {
+        _ = settings.Read(Section + "bind_password", null, SettingTypes.OptionalText, isSecret: true);
+        return settings.Watch(Section + "bind_password");
+    }
+
     private static ImmutableArray<Uri> ToUrls(IEnumerable<string> texts) =>
         [.. texts.Where(text => Server.Parse(text, out _)).Select(text => new Uri(text))];
 
@@ -144,7 +151,7 @@ internal static class ExternalUserOptions
                 "must not use the global catalog's ports, 3268 and 3269."
             ),
             (ldap.BindDn.Length == 0, "bind_dn", "must be set to the account that looks users up."),
-            (ldap.BindPassword.Length == 0, "bind_password", "must be set."),
+            (ldap.BindPassword.Value.Length == 0, "bind_password", "must be set."),
             (ldap.UserBases.IsEmpty, "user_base_dn", "must be set."),
             (
                 ldap.UserFilter.LoginAttributes.IsEmpty,

@@ -1,3 +1,5 @@
+using Amazon.Runtime;
+using BleepStore.Common;
 using BleepStore.Configuration.Reading;
 using BleepStore.Configuration.Sources;
 using BleepStore.S3.KeyServices;
@@ -181,19 +183,25 @@ internal sealed class KeyServiceReader(SettingReader settings, IReadOnlyDictiona
             settings.Reject(section + ".access_key_id", $"must be set together with {section}.secret_access_key.");
         }
 
+        var keys = settings.WatchAwsKeys(section);
         return key is null ? null : new AwsKms(key, () =>
             {
                 var aws = new AwsCredentials(region is "" ? null : region, environment);
                 return new AwsKmsAccess(
                     aws.Region ?? throw new CloudCredentialsException($"Set {section}.region or AWS_REGION."),
                     endpoint is "" ? FindEndpoint(aws, section) : endpoint,
-                    AwsCredentials.FromKeys(accessKey, secretKey, sessionToken: null)
+                    FindKeys()
                         ?? aws.Find(useManagedIdentity)
                         ?? throw new CloudCredentialsException(
                             $"No AWS credentials were found. Set {section}.access_key_id or use_managed_identity."
                         )
                 );
             });
+
+        AWSCredentials? FindKeys() =>
+            keys.IsFixed
+                ? AwsCredentials.FromKeys(accessKey, secretKey, sessionToken: null)
+                : new RotatingAwsKeys(keys);
     }
 
     // AWS_ENDPOINT_URL and a profile's endpoint usually name an S3 server, such as the backup target, which must never receive a key.
@@ -221,12 +229,21 @@ internal sealed class KeyServiceReader(SettingReader settings, IReadOnlyDictiona
         return value is "" ? null : value;
     }
 
-    // The file is read at each use, because an agent may replace it.
-    private static VaultSecret Secret(string key, string path) => new(key, path, () => SecretFile.Read(key, path) switch
-            {
-                ({ } secret, _) => secret.Trim(),
-                var (_, error) => throw new KeyServiceException($"{key}: {error}"),
-            });
+    /// <summary>Returns a secret whose file is first read when it is needed, because an agent may create it later.</summary>
+    public static VaultSecret Secret(string key, string path) =>
+        new(key, path, new RotatingSecret("", () => ReadSecret(key, path)));
+
+    private static (string? Secret, string? Error) ReadSecret(string key, string path)
+    {
+        var (text, error) = SecretFile.Read(key, path);
+        var secret = text?.Trim();
+        return
+            secret is not null
+            && key.EndsWith(".vault.token_file", StringComparison.Ordinal)
+            && !VaultLogin.IsToken(secret)
+            ? (null, "the Vault token file must contain only the token, on one line.")
+            : (secret, error);
+    }
 
     private sealed record Engine(VaultClient Client, string Mount);
 }

@@ -58,6 +58,9 @@ internal sealed record ServerOptions
     /// <summary>Bearer token for the admin API and metrics; null for none.</summary>
     public required string? AdminToken { get; init; }
 
+    /// <summary>The admin token that a running server accepts, which follows its file. Empty if there is none.</summary>
+    public required RotatingSecret AcceptedToken { get; init; }
+
     /// <summary>The maximum size of a single PUT or part, in bytes.</summary>
     public required long MaxObjectSize { get; init; }
 
@@ -142,6 +145,7 @@ internal sealed record ServerOptions
                 },
                 isSecret: true
             ),
+            AcceptedToken = settings.Watch("server.admin_token"),
             MaxObjectSize = settings.Read(
                 "server.max_object_size",
                 S3Limits.MaxPutBytes,

@@ -1,7 +1,9 @@
 using BleepStore.Cluster;
+using BleepStore.Common;
 using BleepStore.Configuration.Reading;
 using BleepStore.Metadata.Cosmos;
 using BleepStore.Metadata.Etcd;
+using BleepStore.Metadata.Postgres;
 
 namespace BleepStore.Configuration.Sections;
 
@@ -10,6 +12,9 @@ namespace BleepStore.Configuration.Sections;
 internal sealed record PostgresOptions(string? ConnectionString, string Schema)
 {
     public bool UseManagedIdentity { get; init; }
+
+    /// <summary>The connection string in a form that follows its file.</summary>
+    public RotatingSecret? Secret { get; init; }
 
     public static PostgresOptions Read(
         SettingReader settings,
@@ -39,9 +44,13 @@ internal sealed record PostgresOptions(string? ConnectionString, string Schema)
             );
         }
 
+        var usesToken = ManagedIdentitySetting.Read(settings, "metadata.postgres");
         return options with
         {
-            UseManagedIdentity = ManagedIdentitySetting.Read(settings, "metadata.postgres"),
+            UseManagedIdentity = usesToken,
+            Secret = settings.Watch("metadata.postgres.connection_string", text =>
+                PostgresConnection.DestinationOf(text, usesToken)
+            ),
         };
     }
 }
@@ -134,6 +143,9 @@ internal sealed record CosmosDbOptions(string? ConnectionString, string Database
 
     public CosmosServiceSettings Service { get; init; }
 
+    /// <summary>The connection string in a form that follows its file. Null with a managed identity.</summary>
+    public RotatingSecret? Secret { get; init; }
+
     public static CosmosDbOptions Read(
         SettingReader settings,
         IReadOnlyDictionary<string, string> environment,
@@ -184,7 +196,10 @@ internal sealed record CosmosDbOptions(string? ConnectionString, string Database
             );
         }
 
-        return options;
+        return options with
+        {
+            Secret = settings.Watch("metadata.cosmos.connection_string", text => CosmosKey.DestinationOf(text)),
+        };
     }
 }
 

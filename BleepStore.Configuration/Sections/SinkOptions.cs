@@ -1,5 +1,6 @@
 using System.Globalization;
 using BleepStore.Configuration.Reading;
+using BleepStore.Configuration.Sources;
 using BleepStore.Configuration.Values;
 
 namespace BleepStore.Configuration.Sections;
@@ -63,7 +64,7 @@ internal sealed record SinkOptions(SinkKind? Kind, SinkSettings Settings)
             }
         }
 
-        var options = new SinkOptions(kind, new SinkSettings(values));
+        var options = new SinkOptions(kind, WatchSecrets(settings, kind, section, values));
         if (settings.Errors.Count == earlierErrors && kind?.Validate?.Invoke(options.Settings) is { } error)
         {
             settings.Reject($"{section}.{error.Setting}", error.Reason);
@@ -81,9 +82,27 @@ internal sealed record SinkOptions(SinkKind? Kind, SinkSettings Settings)
     }
 
     public IEventSink Create() =>
-        (
-            Kind ?? throw new InvalidOperationException("Cannot create an event sink from an invalid configuration.")
-        ).Create(Settings);
+        RotatingSink.Create(
+            Settings,
+            Kind?.Create
+                ?? throw new InvalidOperationException("Cannot create an event sink from an invalid configuration.")
+        );
+
+    private static SinkSettings WatchSecrets(
+        SettingReader settings,
+        SinkKind? kind,
+        string section,
+        Dictionary<string, string> values
+    )
+    {
+        string[] names = [.. values.Keys.Where(name => settings.Secrets.Contains($"{section}.{name}"))];
+        var parts = names.Select(name => new SecretPart(
+            $"{section}.{name}",
+            values[name],
+            kind?.Settings.FirstOrDefault(setting => setting.Name == name)?.DestinationOf
+        ));
+        return new SinkSettings(values) { SecretNames = [.. names], Secret = settings.Secrets.Watch([.. parts]) };
+    }
 
     // An invalid duration or size becomes an empty string, which the setting's own validation rejects.
     private static string Convert(SinkSettingFormat format, string text) =>

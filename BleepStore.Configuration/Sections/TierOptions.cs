@@ -113,7 +113,7 @@ internal sealed record TierOptions(TierDefinition Definition, StorageOptions Sto
                 Contains(path, first.Location) || Contains(first.Location, path)
             ),
             StorageBackend.Aws => first.Location == second.Location && first.Aws.EndpointUrl == second.Aws.EndpointUrl,
-            StorageBackend.Azure => first.Azure == second.Azure,
+            StorageBackend.Azure => first.Azure with { Secret = null } == second.Azure with { Secret = null },
             _ => first.Location == second.Location && first.Gcp.EndpointUrl == second.Gcp.EndpointUrl,
         };
 
@@ -123,7 +123,11 @@ internal sealed record TierOptions(TierDefinition Definition, StorageOptions Sto
         {
             StorageBackend.Aws => first.Aws.Bucket == second.Aws.Bucket
                 && first.Aws.EndpointUrl == second.Aws.EndpointUrl,
-            StorageBackend.Azure => first.Azure with { Prefix = "" } == second.Azure with { Prefix = "" },
+            StorageBackend.Azure => first.Azure with
+            {
+                Prefix = "",
+                Secret = null,
+            } == second.Azure with { Prefix = "", Secret = null },
             StorageBackend.Gcp => first.Gcp.Bucket == second.Gcp.Bucket
                 && first.Gcp.EndpointUrl == second.Gcp.EndpointUrl,
             _ => false,

@@ -20,6 +20,9 @@ internal interface ISettingOrigin
     /// <summary>The paths of settings that are named but have no value. They are still checked for misspellings.</summary>
     IEnumerable<string> EmptyKeys => [];
 
+    /// <summary>Returns the file that the provider itself has read a value from, or null.</summary>
+    string? FindFile(string path) => null;
+
     /// <summary>Returns the name of an environment variable that widens a setting by being empty, or null.</summary>
     string? FindEmptyVariable(string path) => null;
 }

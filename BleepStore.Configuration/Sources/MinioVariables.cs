@@ -97,7 +97,9 @@ internal sealed class MinioVariables
             File.Exists(file.Value) || Path.IsPathRooted(file.Value)
                 ? file.Value
                 : Path.Join("/run/secrets", file.Value);
-        return file with { Value = ReadFile(file.Origin, path).Trim() };
+        var pipesBefore = ConfigurationText.PipesRead;
+        var secret = ReadFile(file.Origin, path).Trim();
+        return file with { Value = secret, File = ConfigurationText.PipesRead == pipesBefore ? path : null };
     }
 
     private void Set(string name, string value)

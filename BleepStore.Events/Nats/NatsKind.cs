@@ -16,6 +16,7 @@ internal static class NatsKind
             )
             {
                 IsSecret = true,
+                DestinationOf = SinkConventions.WithoutUserInfo,
             },
             SinkValues.ExistingFile("credentials_file"),
             SinkValues.Topic("subject_prefix", "bleepstore"),

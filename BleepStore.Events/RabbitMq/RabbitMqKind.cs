@@ -14,6 +14,7 @@ internal static class RabbitMqKind
             )
             {
                 IsSecret = true,
+                DestinationOf = SinkConventions.WithoutUserInfo,
             },
             SinkValues.Text("exchange", "bleepstore"),
             new("exchange_type", "topic", "topic, direct or fanout", text => text is "topic" or "direct" or "fanout"),

@@ -24,6 +24,15 @@ internal static class RedisAddress
         }
     }
 
+    /// <summary>Returns the options of an address, except the user and the password.</summary>
+    public static string WithoutCredentials(string text)
+    {
+        var options = Parse(text);
+        options.User = null;
+        options.Password = null;
+        return options.ToString();
+    }
+
     /// <summary>Converts an address to client options.</summary>
     /// <exception cref="FormatException">The address is invalid.</exception>
     public static ConfigurationOptions Parse(string text)

@@ -14,6 +14,7 @@ internal static class RedisKind
             )
             {
                 IsSecret = true,
+                DestinationOf = text => RedisAddress.WithoutCredentials(text),
             },
             SinkValues.Text("stream_prefix", "bleepstore"),
             SinkValues.Number("max_length", null, 1, int.MaxValue),

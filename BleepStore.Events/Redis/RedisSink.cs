@@ -41,8 +41,8 @@ internal sealed class RedisSink : IConnectedSink
         _connection = new BrokerConnection<Client>(
             async _ =>
                 getSharedClient is null
-                    ? new Client(await ConnectionMultiplexer.ConnectAsync(transport.Configure(address)), IsOwned: true)
-                    : new Client(await getSharedClient(), IsOwned: false),
+                    ? new Client(await ConnectionMultiplexer.ConnectAsync(transport.Configure(address)), () => true)
+                    : new Client(await getSharedClient(), () => settings.Secret is { WasReplaced: true }),
             _ => true,
             Unavailable
         );
@@ -190,8 +190,9 @@ internal sealed class RedisSink : IConnectedSink
             _ => SinkConventions.CauseOf(exception),
         };
 
-    private sealed record Client(IConnectionMultiplexer Redis, bool IsOwned) : IAsyncDisposable
+    /// <param name="MustClose">False for the shared client, unless it would keep reconnecting with a password that has been replaced.</param>
+    private sealed record Client(IConnectionMultiplexer Redis, Func<bool> MustClose) : IAsyncDisposable
     {
-        public ValueTask DisposeAsync() => IsOwned ? Redis.DisposeAsync() : ValueTask.CompletedTask;
+        public ValueTask DisposeAsync() => MustClose() ? Redis.DisposeAsync() : ValueTask.CompletedTask;
     }
 }

@@ -6,7 +6,12 @@ internal static class WebhookKind
     public static readonly SinkKind Kind = new(
         "webhook",
         [
-            new("url", null, "an http:// or https:// URL", IsUrl) { IsRequired = true, IsSecret = true },
+            new("url", null, "an http:// or https:// URL", IsUrl)
+            {
+                IsRequired = true,
+                IsSecret = true,
+                DestinationOf = DestinationOf,
+            },
             new(
                 "secret",
                 null,
@@ -23,7 +28,11 @@ internal static class WebhookKind
                 IsSecret = true,
             },
             SinkValues.Flag("allow_private"),
-            new("proxy", null, "an http:// or https:// proxy URL", IsUrl) { IsSecret = true },
+            new("proxy", null, "an http:// or https:// proxy URL", IsUrl)
+            {
+                IsSecret = true,
+                DestinationOf = DestinationOf,
+            },
             .. SinkValues.Tls(),
         ],
         settings => new WebhookSink(settings, TimeProvider.System)
@@ -32,6 +41,10 @@ internal static class WebhookKind
         Validate = settings =>
             new SinkTls(settings).Validate(new Uri(settings.Get("url")).Scheme == "https", "an https:// URL"),
     };
+
+    // The query often holds a token.
+    private static string DestinationOf(string url) =>
+        new Uri(url).GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped);
 
     private static bool IsUrl(string text) =>
         Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "https" or "http" && url.Host.Length > 0;

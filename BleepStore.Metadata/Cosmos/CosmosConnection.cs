@@ -8,7 +8,11 @@ internal static class CosmosConnection
     // Enough for the concurrent requests of one commit and one batch of reads.
     private const int MaxConnections = 200;
 
-    public static CosmosClient CreateClient(CosmosOptions options, TimeSpan requestTimeout)
+    public static bool SkipsCertificateCheck(string connectionString) =>
+        connectionString.Contains("DisableServerCertificateValidation=true", StringComparison.OrdinalIgnoreCase);
+
+    /// <param name="key">Replaces the key in the connection string.</param>
+    public static CosmosClient CreateClient(CosmosOptions options, TimeSpan requestTimeout, CosmosKey? key = null)
     {
         // Prevent the SDK from querying the cloud instance metadata service.
         Environment.SetEnvironmentVariable("COSMOS_DISABLE_IMDS_ACCESS", "true");
@@ -22,12 +26,7 @@ internal static class CosmosConnection
         // The SDK must not resend writes, but it can do so when endpoint discovery is on. A custom HTTP client with SendOnceHandler
         // prevents this. However, the SDK does not apply DisableServerCertificateValidation to a custom client. If the connection string
         // has that setting, use the default client and turn discovery off.
-        var discoversEndpoints =
-            !isEmulator
-            && !options.ConnectionString.Contains(
-                "DisableServerCertificateValidation=true",
-                StringComparison.OrdinalIgnoreCase
-            );
+        var discoversEndpoints = !isEmulator && !SkipsCertificateCheck(options.ConnectionString);
         var settings = new CosmosClientOptions
         {
             ApplicationName = "BleepStore",
@@ -47,6 +46,11 @@ internal static class CosmosConnection
                 DisableDistributedTracing = true,
             },
         };
+        if (key is not null)
+        {
+            return new CosmosClient(key.Endpoint, key.Credential, settings);
+        }
+
         return options.Credential is null
             ? new CosmosClient(options.ConnectionString, settings)
             : new CosmosClient(options.ConnectionString, options.Credential, settings);

@@ -126,6 +126,7 @@ internal static class CosmosFaults
         )
         {
             RetryAfter = retryAfter ?? TimeSpan.Zero,
+            IsLoginFailure = status == HttpStatusCode.Unauthorized,
         };
     }
 }

@@ -11,5 +11,8 @@ internal sealed record CosmosOptions(string ConnectionString, string Database, s
     /// <summary>The source of Microsoft Entra ID tokens, or null to use the account key.</summary>
     public TokenCredential? Credential { get; init; }
 
+    /// <summary>The connection string in a form that follows its file, or null.</summary>
+    public RotatingSecret? Secret { get; init; }
+
     public CosmosServiceSettings Service { get; init; }
 }

@@ -16,13 +16,15 @@ internal sealed class CosmosRowStore : IRowStore, IReferenceClock
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
 
     private readonly CosmosClient _client;
+    private readonly CosmosKey? _key;
     private readonly Container _container;
     private readonly string? _newLayoutName;
     private volatile ICosmosLayout? _layout;
 
-    private CosmosRowStore(CosmosClient client, Container container, string? newLayoutName)
+    private CosmosRowStore(CosmosClient client, CosmosKey? key, Container container, string? newLayoutName)
     {
         _client = client;
+        _key = key;
         _container = container;
         _newLayoutName = newLayoutName;
     }
@@ -40,16 +42,21 @@ internal sealed class CosmosRowStore : IRowStore, IReferenceClock
     /// <exception cref="MetadataUnavailableException">The account or container has unsuitable settings.</exception>
     public static async ValueTask<CosmosRowStore> OpenAsync(CosmosOptions options, CancellationToken cancellationToken)
     {
+        var key = CosmosKey.Of(options.Secret);
 #pragma warning disable CA2000 // The store disposes it.
-        var client = CosmosConnection.CreateClient(options, CosmosRequests.Timeout);
+        var client = CosmosConnection.CreateClient(options, CosmosRequests.Timeout, key);
 #pragma warning restore CA2000
         try
         {
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             limit.CancelAfter(StartTimeout);
+            var container = await SendAsync(key, async () =>
+                await CosmosContainerSetup.OpenAsync(client, options, limit.Token)
+            );
             return new CosmosRowStore(
                 client,
-                await CosmosContainerSetup.OpenAsync(client, options, limit.Token),
+                key,
+                container,
                 options.Service.IsSinglePartition ? null : PartitionedName
             );
         }
@@ -84,26 +91,16 @@ internal sealed class CosmosRowStore : IRowStore, IReferenceClock
         ValueTask.FromResult($"{Name} {_client.Endpoint.Host}/{_container.Database.Id}/{_container.Id}");
 
     /// <inheritdoc/>
-    public async ValueTask<DateTimeOffset?> ReadTimeAsync(CancellationToken cancellationToken) =>
-        await CosmosRequests.SendAsync(
-            async token =>
-            {
-                // Container reads go through the HTTP gateway even in direct mode, so the response has a Date header.
-                using var response = await _container.ReadContainerStreamAsync(cancellationToken: token);
-                CosmosFaults.EnsureSuccess(response);
-                return IReferenceClock.ParseHttpDate(response.Headers["Date"]);
-            },
-            isCommit: false,
-            cancellationToken
-        );
+    public ValueTask<DateTimeOffset?> ReadTimeAsync(CancellationToken cancellationToken) =>
+        SendAsync(_key, async () => await CosmosRequests.SendAsync(ReadDateAsync, isCommit: false, cancellationToken));
 
     /// <inheritdoc/>
     public async ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken)
     {
-        if (
+        var head = await SendAsync(_key, async () =>
             await CosmosRequests.FindAsync(_container, CosmosItem.HeadId, CosmosItem.SharedPartition, cancellationToken)
-            is not { } head
-        )
+        );
+        if (head is null)
         {
             return null;
         }
@@ -171,13 +168,13 @@ internal sealed class CosmosRowStore : IRowStore, IReferenceClock
         CancellationToken cancellationToken
     ) =>
         await FindLayoutAsync(cancellationToken) is { } layout
-            ? await layout.ReadAsync(keys, cancellationToken)
+            ? await SendAsync(_key, async () => await layout.ReadAsync(keys, cancellationToken))
             : new FoundRow[keys.Count];
 
     /// <inheritdoc/>
     public async ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken) =>
         await FindLayoutAsync(cancellationToken) is { } layout
-            ? await layout.ScanAsync(from, to, limit, cancellationToken)
+            ? await SendAsync(_key, async () => await layout.ScanAsync(from, to, limit, cancellationToken))
             : new RowPage([], HasMore: false);
 
     /// <inheritdoc/>
@@ -185,7 +182,15 @@ internal sealed class CosmosRowStore : IRowStore, IReferenceClock
     {
         var layout = await FindLayoutAsync(cancellationToken)
             ?? throw new RowStoreException(RowStoreFault.Rejected, "The Cosmos DB container has no head item.");
-        return await layout.TryCommitAsync(commit, cancellationToken);
+        try
+        {
+            return await layout.TryCommitAsync(commit, cancellationToken);
+        }
+        catch (RowStoreException e) when (_key is not null && e.IsLoginFailure)
+        {
+            // A commit takes several requests, so it cannot simply be repeated. The read that resolves its outcome finds the new key.
+            throw new RowStoreException(RowStoreFault.Unknown, e.Message, e);
+        }
     }
 
     /// <inheritdoc/>
@@ -193,6 +198,16 @@ internal sealed class CosmosRowStore : IRowStore, IReferenceClock
     {
         _client.Dispose();
         return ValueTask.CompletedTask;
+    }
+
+    private static ValueTask<T> SendAsync<T>(CosmosKey? key, Func<ValueTask<T>> send) => key?.SendAsync(send) ?? send();
+
+    // Container reads go through the HTTP gateway even in direct mode, so the response has a Date header.
+    private async Task<DateTimeOffset?> ReadDateAsync(CancellationToken cancellationToken)
+    {
+        using var response = await _container.ReadContainerStreamAsync(cancellationToken: cancellationToken);
+        CosmosFaults.EnsureSuccess(response);
+        return IReferenceClock.ParseHttpDate(response.Headers["Date"]);
     }
 
     /// <summary>

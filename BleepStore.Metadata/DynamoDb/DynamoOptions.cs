@@ -5,4 +5,8 @@ namespace BleepStore.Metadata.DynamoDb;
 /// <summary>Connection settings for the DynamoDB metadata engine.</summary>
 /// <param name="Table">The table name. Created if missing.</param>
 /// <param name="EndpointUrl">A custom endpoint, or null for AWS.</param>
-internal sealed record DynamoOptions(string Table, string Region, string? EndpointUrl, AWSCredentials Credentials);
+internal sealed record DynamoOptions(string Table, string Region, string? EndpointUrl, AWSCredentials Credentials)
+{
+    /// <summary>The secret that <see cref="Credentials"/> reads its keys from, if they follow a file.</summary>
+    public RotatingSecret? Keys { get; init; }
+}

@@ -80,7 +80,9 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
 
 #pragma warning disable CA2000 // The store disposes it.
         var store = new DynamoRowStore(
-            new AmazonDynamoDBClient(options.Credentials, configuration),
+            options.Keys is { } keys
+                ? new RotatingDynamoClient(options.Credentials, keys, configuration)
+                : new AmazonDynamoDBClient(options.Credentials, configuration),
             options.Table,
             time ?? TimeProvider.System
         );

@@ -83,11 +83,17 @@ internal sealed class EtcdAuthenticator(EtcdUser? user)
 
     private async Task<string> LogInAsync(EtcdUser user, CallInvoker member, DateTime deadline)
     {
-        using var call = new Auth.AuthClient(member).AuthenticateAsync(
-            new AuthenticateRequest { Name = user.Name, Password = user.Password },
-            new CallOptions(deadline: deadline)
+        var token = await user.Password.LogInAsync(
+            async password =>
+            {
+                using var call = new Auth.AuthClient(member).AuthenticateAsync(
+                    new AuthenticateRequest { Name = user.Name, Password = password },
+                    new CallOptions(deadline: deadline)
+                );
+                return (await call).Token;
+            },
+            e => e is RpcException { StatusCode: StatusCode.InvalidArgument }
         );
-        var token = (await call).Token;
         lock (_gate)
         {
             return _latest = token;

@@ -28,4 +28,8 @@ internal sealed record EtcdOptions(
 }
 
 /// <summary>Credentials for etcd authentication.</summary>
-internal sealed record EtcdUser(string Name, string Password);
+internal sealed record EtcdUser(string Name, RotatingSecret Password)
+{
+    public EtcdUser(string name, string password)
+        : this(name, new RotatingSecret(password)) { }
+}

@@ -19,19 +19,19 @@ internal sealed class PostgresHost : IAsyncDisposable
 
     private static readonly TimeSpan MaxCommandTimeout = TimeSpan.FromDays(1);
 
-    private readonly NpgsqlDataSource _prepared;
-    private readonly NpgsqlDataSource _unprepared;
+    private readonly RotatingClient<Pools> _pools;
     private volatile bool _isPooler;
 
-    public PostgresHost(PostgresEndpoint endpoint, Func<CancellationToken, ValueTask<string>>? passwordProvider)
+    /// <param name="endpointOf">Returns this host's part of a connection string.</param>
+    public PostgresHost(
+        RotatingSecret connectionString,
+        Func<string, PostgresEndpoint> endpointOf,
+        Func<CancellationToken, ValueTask<string>>? passwordProvider
+    )
     {
-        _prepared = Configure(endpoint, passwordProvider)
-            .UsePhysicalConnectionInitializer(static _ => throw SynchronousOpen(), DetectPoolerAsync)
-            .Build();
-        var unprepared = Configure(endpoint, passwordProvider);
-        unprepared.ConnectionStringBuilder.MaxAutoPrepare = 0;
-        _unprepared = unprepared.Build();
-        var limit = TimeSpan.FromSeconds(endpoint.Settings.CommandTimeout);
+        // Npgsql can replace the password of a pool, but not the user.
+        _pools = new RotatingClient<Pools>(connectionString, text => CreatePools(endpointOf(text), passwordProvider));
+        var limit = TimeSpan.FromSeconds(endpointOf(connectionString.Value).Settings.CommandTimeout);
         Watchdog = new PostgresWatchdog(
             limit > TimeSpan.Zero && limit < MaxCommandTimeout ? limit : MaxCommandTimeout,
             () => OpenAsync(CancellationToken.None)
@@ -41,32 +41,44 @@ internal sealed class PostgresHost : IAsyncDisposable
     /// <summary>Every request to this host must run under the watchdog, because the connections have no timeout of their own.</summary>
     public PostgresWatchdog Watchdog { get; }
 
-    public async ValueTask<NpgsqlConnection> OpenAsync(CancellationToken cancellationToken)
+    public ValueTask<NpgsqlConnection> OpenAsync(CancellationToken cancellationToken) =>
+        _pools.LogInAsync(pools => OpenAsync(pools, cancellationToken), MayBeWrongCredentials);
+
+    /// <summary>
+    /// Discards the pooled connections. If the host's DNS name or proxy now points to another server, the next request reaches that server.
+    /// </summary>
+    public void Reconnect() => Array.ForEach(_pools.List(), pools => SourceOf(pools).Clear());
+
+    public ValueTask DisposeAsync() => _pools.DisposeAsync();
+
+    // The server or a pooler has refused the session, or Npgsql has no password to send. Network errors have an inner exception.
+    private static bool MayBeWrongCredentials(Exception e) =>
+        e is PostgresException or NpgsqlException { InnerException: null };
+
+    private async ValueTask<NpgsqlConnection> OpenAsync(Pools pools, CancellationToken cancellationToken)
     {
-        var source = Source;
+        var source = SourceOf(pools);
         var connection = await source.OpenConnectionAsync(cancellationToken);
-        if (source == Source)
+        if (source == SourceOf(pools))
         {
             return connection;
         }
 
         await connection.DisposeAsync();
         source.Clear();
-        return await Source.OpenConnectionAsync(cancellationToken);
+        return await SourceOf(pools).OpenConnectionAsync(cancellationToken);
     }
 
-    /// <summary>
-    /// Discards the pooled connections. If the host's DNS name or proxy now points to another server, the next request reaches that server.
-    /// </summary>
-    public void Reconnect() => Source.Clear();
+    private NpgsqlDataSource SourceOf(Pools pools) => _isPooler ? pools.Unprepared : pools.Prepared;
 
-    public async ValueTask DisposeAsync()
+    private Pools CreatePools(PostgresEndpoint endpoint, Func<CancellationToken, ValueTask<string>>? passwordProvider)
     {
-        await _prepared.DisposeAsync();
-        await _unprepared.DisposeAsync();
+        var prepared = Configure(endpoint, passwordProvider)
+            .UsePhysicalConnectionInitializer(static _ => throw SynchronousOpen(), DetectPoolerAsync);
+        var unprepared = Configure(endpoint, passwordProvider);
+        unprepared.ConnectionStringBuilder.MaxAutoPrepare = 0;
+        return new Pools(prepared.Build(), unprepared.Build());
     }
-
-    private NpgsqlDataSource Source => _isPooler ? _unprepared : _prepared;
 
     private static NpgsqlSlimDataSourceBuilder Configure(
         PostgresEndpoint endpoint,
@@ -108,6 +120,16 @@ internal sealed class PostgresHost : IAsyncDisposable
         else
         {
             await PostgresWatchdog.QueryAsync(connection, EnableKeepalives);
+        }
+    }
+
+    /// <summary>The connections that use one set of credentials. Those that are busy at disposal are closed when they are returned.</summary>
+    private sealed record Pools(NpgsqlDataSource Prepared, NpgsqlDataSource Unprepared) : IAsyncDisposable
+    {
+        public async ValueTask DisposeAsync()
+        {
+            await Prepared.DisposeAsync();
+            await Unprepared.DisposeAsync();
         }
     }
 }

@@ -205,11 +205,11 @@ internal static class MetadataStoreFactory
         try
         {
             return await PostgresRowStore.OpenAsync(
-                options.ConnectionString!,
+                options.Secret ?? new RotatingSecret(options.ConnectionString!),
                 options.Schema,
-                cancellationToken,
                 passwordProvider,
-                isReadOnly
+                isReadOnly,
+                cancellationToken
             );
         }
         catch (ArgumentException e)
@@ -252,7 +252,10 @@ internal static class MetadataStoreFactory
         // Get credentials now, so that startup can tell an authentication failure from an outage.
         await credentials.GetCredentialsAsync().WaitAsync(cancellationToken);
         return await DynamoRowStore.OpenAsync(
-            new DynamoOptions(options.Table, access.Region ?? DefaultRegion, access.EndpointUrl, credentials),
+            new DynamoOptions(options.Table, access.Region ?? DefaultRegion, access.EndpointUrl, credentials)
+            {
+                Keys = RotatingAwsKeys.SecretOf(credentials),
+            },
             cancellationToken
         );
     }
@@ -310,6 +313,7 @@ internal static class MetadataStoreFactory
             )
             {
                 Service = options.Service,
+                Secret = options.Secret,
                 Credential = options.ManagedIdentityEndpoint is null
                     ? null
                     : await AzureCredentials.OpenAsync(

@@ -191,14 +191,30 @@ internal abstract class StorageFactory : IAsyncDisposable
         CancellationToken cancellationToken
     )
     {
-        var access = options.AccessKeyId is null
-            ? S3Access.Read(options.EndpointUrl, options.Region, options.UseManagedIdentity, environment.Variables)
-            : new S3Access(options.EndpointUrl, options.Region, options.AccessKeyId, options.SecretAccessKey);
+        var access = options switch
+        {
+            { AccessKeyId: null } => S3Access.Read(
+                options.EndpointUrl,
+                options.Region,
+                options.UseManagedIdentity,
+                environment.Variables
+            ),
+            { Keys: { IsFixed: false } keys } => new S3Access(
+                options.EndpointUrl,
+                options.Region,
+                new RotatingAwsKeys(keys)
+            ),
+            _ => new S3Access(options.EndpointUrl, options.Region, options.AccessKeyId, options.SecretAccessKey),
+        };
         // Get credentials now, so that startup can tell an authentication failure from an outage.
         await access.GetCredentials("S3").GetCredentialsAsync().WaitAsync(cancellationToken);
         // Disable the SDK's timeouts and retries, because GatewayObjectStorage applies its own.
         var client = access.Connect(Timeout.InfiniteTimeSpan, retries: 0, options.UsePathStyle);
-        var provider = new S3BlobProvider(client, options.Bucket!, options.Prefix) { Classes = classes };
+        var provider = new S3BlobProvider(client, options.Bucket!, options.Prefix)
+        {
+            Classes = classes,
+            Secret = RotatingAwsKeys.SecretOf(access.Credentials),
+        };
         return await GatewayObjectStorage.OpenAsync(
             provider,
             cancellationToken,
@@ -244,7 +260,8 @@ internal abstract class StorageFactory : IAsyncDisposable
             );
         try
         {
-            var provider = AzureObjectStorage.Connect(connection, options.Container!, options.Prefix, classes);
+            var secret = options.Secret is { IsFixed: false } ? options.Secret : new RotatingSecret(connection);
+            var provider = AzureObjectStorage.Connect(secret, options.Container!, options.Prefix, classes);
             return await GatewayObjectStorage.OpenAsync(
                 provider,
                 cancellationToken,
@@ -299,11 +316,12 @@ internal abstract class StorageFactory : IAsyncDisposable
 
             return await GatewayObjectStorage.OpenAsync(
                 GcsObjectStorage.ConnectAs(
-                    credentials?.Provider,
+                    credentials,
                     options.EndpointUrl,
                     options.Bucket!,
                     options.Prefix,
-                    classes
+                    classes,
+                    credentials?.Secret
                 ),
                 cancellationToken,
                 time: environment.Time,

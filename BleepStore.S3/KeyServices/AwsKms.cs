@@ -107,6 +107,9 @@ internal sealed class AwsKms(string keyId, Func<AwsKmsAccess> findAccess) : IKey
                 or "InvalidClientTokenId"
                 or "NotAuthorized";
 
+    private static bool IsRejection(Exception e) =>
+        e is AmazonServiceException { StatusCode: HttpStatusCode.BadRequest or HttpStatusCode.Forbidden };
+
     private async Task<byte[]> CallAsync(
         Func<AmazonKeyManagementServiceClient, Task<MemoryStream?>> call,
         CancellationToken cancellationToken
@@ -115,7 +118,10 @@ internal sealed class AwsKms(string keyId, Func<AwsKmsAccess> findAccess) : IKey
         try
         {
             using var client = Connect(_access ??= findAccess());
-            return (await call(client))?.ToArray() ?? throw new InvalidDataException("The response is incomplete.");
+            var result = RotatingAwsKeys.SecretOf(_access.Credentials) is { } keys
+                ? await keys.LogInAsync(async _ => await call(client), IsRejection)
+                : await call(client);
+            return result?.ToArray() ?? throw new InvalidDataException("The response is incomplete.");
         }
         catch (CloudCredentialsException e)
         {

@@ -30,6 +30,8 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
     /// <summary>The storage classes of new objects, or null for the provider's default.</summary>
     public ProviderClasses? Classes { get; init; }
 
+    public RotatingSecret? Secret { get; init; }
+
     public string Name => BackendName;
 
     public string Location => $"s3://{bucket}/{prefix}".TrimEnd('/');

@@ -10,8 +10,8 @@ using BleepStore.Storage.Gateways;
 namespace BleepStore.Storage.Azure;
 
 /// <summary>Stores blobs in an Azure Blob Storage container, optionally under a name prefix.</summary>
-/// <param name="container">A client with retries disabled, because <see cref="ProviderRetryPolicy"/> handles retries.</param>
-internal sealed class AzureBlobProvider(BlobContainerClient container, string prefix) : IBlobProvider
+/// <param name="container">Returns the client for the current credentials. It is a client with retries disabled, because <see cref="ProviderRetryPolicy"/> handles retries.</param>
+internal sealed class AzureBlobProvider(Func<BlobContainerClient> container, string prefix) : IBlobProvider
 {
     /// <summary>The <see cref="StoredBlob.Backend"/> value for this provider.</summary>
     public const string BackendName = "azure";
@@ -25,9 +25,11 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
     /// <summary>The storage classes of new objects, or null for the provider's default.</summary>
     public ProviderClasses? Classes { get; init; }
 
+    public RotatingSecret? Secret { get; init; }
+
     public string Name => BackendName;
 
-    public string Location { get; } = $"{container.Uri.GetLeftPart(UriPartial.Path)}/{prefix}".TrimEnd('/');
+    public string Location { get; } = $"{container().Uri.GetLeftPart(UriPartial.Path)}/{prefix}".TrimEnd('/');
 
     public int MaximumParts => 50_000;
 
@@ -68,7 +70,7 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
         ).Value.VersionId ?? "";
 
     public Task<IProviderUpload> BeginUploadAsync(NewObject target, CancellationToken cancellationToken) =>
-        Task.FromResult<IProviderUpload>(new Upload(this, BlobOf(target.Name), target));
+        Task.FromResult<IProviderUpload>(new Upload(this, target));
 
     public async Task<ProviderContent> GetAsync(
         ObjectName name,
@@ -169,7 +171,7 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
 
     public async Task<ProviderPage> ListAsync(string? next, CancellationToken cancellationToken)
     {
-        var pages = container.GetBlobsAsync(new GetBlobsOptions { Prefix = prefix }, cancellationToken).AsPages(next);
+        var pages = container().GetBlobsAsync(new GetBlobsOptions { Prefix = prefix }, cancellationToken).AsPages(next);
         await foreach (var page in pages)
         {
             return new ProviderPage(
@@ -189,7 +191,7 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
             Traits = BlobTraits.Metadata,
             Prefix = prefix,
         };
-        await foreach (var page in container.GetBlobsAsync(options, cancellationToken).AsPages(next))
+        await foreach (var page in container().GetBlobsAsync(options, cancellationToken).AsPages(next))
         {
             return new ProviderVersions(
                 [
@@ -273,13 +275,16 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
 
     private BlockBlobClient BlobOf(ObjectName name)
     {
-        var blob = container.GetBlockBlobClient(prefix + name.Name);
+        var blob = container().GetBlockBlobClient(prefix + name.Name);
         return name.Version.Length == 0 ? blob : blob.WithVersion(name.Version);
     }
 
-    private sealed class Upload(AzureBlobProvider provider, BlockBlobClient blob, NewObject target) : IProviderUpload
+    private sealed class Upload(AzureBlobProvider provider, NewObject target) : IProviderUpload
     {
         private readonly SortedDictionary<int, string> _blocks = [];
+
+        // The credentials can change during an upload.
+        private BlockBlobClient Blob => provider.BlobOf(target.Name);
 
         public async Task AddAsync(int number, Part part, bool isLast, CancellationToken cancellationToken)
         {
@@ -287,12 +292,12 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
             var id = Convert.ToBase64String(
                 Encoding.ASCII.GetBytes(number.ToString("D6", CultureInfo.InvariantCulture))
             );
-            await blob.StageBlockAsync(id, part, cancellationToken: cancellationToken);
+            await Blob.StageBlockAsync(id, part, cancellationToken: cancellationToken);
             _blocks[number] = id;
         }
 
         public async Task<string> CompleteAsync(CancellationToken cancellationToken) => (
-                await blob.CommitBlockListAsync(
+                await Blob.CommitBlockListAsync(
                     _blocks.Values,
                     new CommitBlockListOptions
                     {
@@ -309,7 +314,7 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
         {
             try
             {
-                var empty = await blob.CommitBlockListAsync(
+                var empty = await Blob.CommitBlockListAsync(
                     [],
                     new CommitBlockListOptions { Conditions = IfNotExists },
                     cancellationToken

@@ -39,7 +39,24 @@ public static class AzureObjectStorage
         string container,
         string prefix,
         ProviderClasses? classes = null
-    ) => new(new BlobContainerClient(connectionString, container, CreateOptions()), prefix) { Classes = classes };
+    ) => Connect(new RotatingSecret(connectionString), container, prefix, classes);
+
+    internal static AzureBlobProvider Connect(
+        RotatingSecret connectionString,
+        string container,
+        string prefix,
+        ProviderClasses? classes
+    ) =>
+        new(connectionString.Derive(text => new BlobContainerClient(text, container, CreateOptions())), prefix)
+        {
+            Classes = classes,
+            Secret = connectionString,
+        };
+
+    /// <summary>Returns the blob service that a connection string names, without a shared access signature.</summary>
+    /// <exception cref="FormatException">The connection string is invalid.</exception>
+    internal static string DestinationOf(string connectionString) =>
+        new BlobServiceClient(connectionString).Uri.GetLeftPart(UriPartial.Path);
 
     internal static AzureBlobProvider ConnectAs(
         TokenCredential credential,
@@ -47,11 +64,11 @@ public static class AzureObjectStorage
         string container,
         string prefix,
         ProviderClasses? classes = null
-    ) =>
-        new(new BlobServiceClient(endpoint, credential, CreateOptions()).GetBlobContainerClient(container), prefix)
-        {
-            Classes = classes,
-        };
+    )
+    {
+        var client = new BlobServiceClient(endpoint, credential, CreateOptions()).GetBlobContainerClient(container);
+        return new(() => client, prefix) { Classes = classes };
+    }
 
     private static BlobClientOptions CreateOptions()
     {

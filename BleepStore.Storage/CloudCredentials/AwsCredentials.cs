@@ -25,14 +25,7 @@ internal sealed class AwsCredentials
         {
             _profiles.TryGetProfile(name ?? "default", out _profile);
         }
-        catch (Exception e)
-            when (e
-                    is InvalidDataException
-                        or AmazonClientException
-                        or ArgumentException
-                        or IOException
-                        or UnauthorizedAccessException
-            )
+        catch (Exception e) when (IsUnreadable(e))
         {
             throw new CloudCredentialsException(
                 $"Failed to read the AWS configuration files: {RemoveQuotedLine(e.Message)}"
@@ -91,6 +84,39 @@ internal sealed class AwsCredentials
             : FindProfile() ?? FindWebIdentity() ?? FindContainerRole();
     }
 
+    private static bool IsUnreadable(Exception e) =>
+        e
+            is InvalidDataException
+                or AmazonClientException
+                or ArgumentException
+                or IOException
+                or UnauthorizedAccessException;
+
+    private static string? FindKeys(CredentialProfile? profile) =>
+        profile?.Options
+            is {
+                AccessKey.Length: > 0,
+                SecretKey.Length: > 0,
+                RoleArn: null,
+                SsoRoleName: null,
+                CredentialProcess: null
+            } keys
+            ? RotatingSecret.Join([keys.AccessKey, keys.SecretKey, keys.Token ?? ""])
+            : null;
+
+    private (string? Secret, string? Error) ReadKeysAgain(string name)
+    {
+        try
+        {
+            _profiles.TryGetProfile(name, out var profile);
+            return FindKeys(profile) is { } keys ? (keys, null) : (null, $"The AWS profile {name} has no keys.");
+        }
+        catch (Exception e) when (IsUnreadable(e))
+        {
+            return (null, RemoveQuotedLine(e.Message));
+        }
+    }
+
     // Removes the quoted line from an SDK syntax error ("Line 3:<text> in file …"), because that line may contain a secret key.
     private static string RemoveQuotedLine(string message)
     {
@@ -109,9 +135,12 @@ internal sealed class AwsCredentials
             : new InstanceProfileAWSCredentials();
 
     // An incomplete profile is an error. If the profile were skipped, the next provider could supply a more privileged identity.
-    private Renewing? FindProfile() =>
+    private AWSCredentials? FindProfile() =>
         _profile switch
         {
+            { Name: var name } when FindKeys(_profile) is { } keys => new RotatingAwsKeys(
+                new RotatingSecret(keys, () => ReadKeysAgain(name))
+            ),
             { CanCreateAWSCredentials: true } or { Options.RoleArn: not null } or { Options.SsoRoleName: not null } =>
                 new Renewing($"the profile {_profile.Name}", () =>
                     BindClients(AWSCredentialsFactory.GetAWSCredentials(_profile, _profiles))

@@ -1,6 +1,7 @@
 using BleepStore.Storage.Gcp;
 using Google.Apis.Auth.OAuth2;
 using Google.Apis.Auth.OAuth2.Responses;
+using Google.Apis.Http;
 
 namespace BleepStore.Storage.CloudCredentials;
 
@@ -8,24 +9,37 @@ namespace BleepStore.Storage.CloudCredentials;
 /// Supplies Google access tokens. Unlike Application Default Credentials, it never probes for a Compute Engine metadata server.
 /// </summary>
 internal sealed class GoogleCredentials
+    : IConfigurableHttpClientInitializer,
+        IHttpExecuteInterceptor,
+        IHttpUnsuccessfulResponseHandler
 {
     public const string FirestoreScope = "https://www.googleapis.com/auth/datastore";
 
+    private readonly Func<GoogleCredential> _current;
     private readonly CredentialSource<string> _tokens;
 
-    private GoogleCredentials(GoogleCredential provider, string origin, TimeProvider time)
+    private GoogleCredentials(
+        RotatingSecret secret,
+        Func<string, GoogleCredential> create,
+        string origin,
+        TimeProvider time
+    )
     {
-        Provider = provider;
+        Secret = secret;
+        _current = secret.Derive(create);
+
+        // Report an invalid file as such, and not as a failure to get a token.
+        _ = _current();
         _tokens = new CredentialSource<string>(
             $"a Google access token with {origin}",
-            token => provider.UnderlyingCredential.GetAccessTokenForRequestAsync(cancellationToken: token),
+            FetchTokenAsync,
             e => (int?)(e as TokenResponseException)?.StatusCode,
             time
         );
     }
 
-    /// <summary>The underlying SDK credential, to pass to Google's client libraries.</summary>
-    public GoogleCredential Provider { get; }
+    /// <summary>The text of the credentials file.</summary>
+    public RotatingSecret Secret { get; }
 
     /// <summary>Selects the credentials and verifies them by getting the first token. Returns null if there are none.</summary>
     /// <param name="file">The configured credentials file, if any.</param>
@@ -57,8 +71,18 @@ internal sealed class GoogleCredentials
         }
 
         var credentials = useManagedIdentity
-            ? new GoogleCredentials(CreateMetadataProvider(), "the attached service account", time)
-            : new GoogleCredentials(GoogleCredentialsFile.Read(file!, scope), file!, time);
+            ? new GoogleCredentials(
+                new RotatingSecret(""),
+                _ => CreateMetadataProvider(),
+                "the attached service account",
+                time
+            )
+            : new GoogleCredentials(
+                GoogleCredentialsFile.Watch(file!, scope, time),
+                json => GoogleCredentialsFile.Parse(json, file!, scope),
+                file!,
+                time
+            );
         await credentials.GetTokenAsync(cancellationToken);
         return credentials;
     }
@@ -66,6 +90,25 @@ internal sealed class GoogleCredentials
     /// <summary>Returns a current access token.</summary>
     public ValueTask<string> GetTokenAsync(CancellationToken cancellationToken) =>
         new(_tokens.GetAsync(cancellationToken));
+
+    /// <summary>Makes a client of Google's libraries authenticate each request with the current credentials.</summary>
+    public void Initialize(ConfigurableHttpClient httpClient) => httpClient.MessageHandler.Credential = this;
+
+    public Task InterceptAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+        ((IHttpExecuteInterceptor)_current().UnderlyingCredential).InterceptAsync(request, cancellationToken);
+
+    public Task<bool> HandleResponseAsync(HandleUnsuccessfulResponseArgs args) =>
+        _current().UnderlyingCredential is IHttpUnsuccessfulResponseHandler handler
+            ? handler.HandleResponseAsync(args)
+            : Task.FromResult(false);
+
+    private async Task<string> FetchTokenAsync(CancellationToken cancellationToken) =>
+        await Secret.LogInAsync(
+            async _ =>
+                await _current()
+                    .UnderlyingCredential.GetAccessTokenForRequestAsync(cancellationToken: cancellationToken),
+            e => e is TokenResponseException
+        );
 
     // Set the universe domain (the base domain of Google's APIs) explicitly. Otherwise, the SDK requests it from the Compute Engine
     // metadata server and caches any failure until the process exits.

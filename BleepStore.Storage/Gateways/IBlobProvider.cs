@@ -15,6 +15,9 @@ internal interface IBlobProvider : IAsyncDisposable
     /// <summary>The free space in bytes, or null if unlimited or unknown.</summary>
     long? FreeBytes => null;
 
+    /// <summary>The secret that each request reads its credentials from. Null if the SDK manages them.</summary>
+    RotatingSecret? Secret => null;
+
     /// <summary>The maximum number of parts in an upload.</summary>
     int MaximumParts { get; }
 

@@ -76,7 +76,7 @@ internal sealed class ProviderRetryPolicy(IBlobProvider provider, ProviderTimeou
             var isSilent = false;
             try
             {
-                var response = request(linked.Token);
+                var response = SendAsync(request, body, linked.Token);
                 isSilent = await CancelIfSilentAsync(response, stall, body);
                 return await response;
             }
@@ -239,6 +239,27 @@ internal sealed class ProviderRetryPolicy(IBlobProvider provider, ProviderTimeou
         catch (Exception e)
         {
             return !limit.IsCancellationRequested && provider.Classify(e).Kind != FaultKind.Transient;
+        }
+    }
+
+    // A rejected request had no effect, so its repetition with other credentials does not count as an attempt.
+    private Task<T> SendAsync<T>(
+        Func<CancellationToken, Task<T>> request,
+        Part? body,
+        CancellationToken cancellationToken
+    )
+    {
+        if (provider.Secret is not { IsFixed: false } secret)
+        {
+            return request(cancellationToken);
+        }
+
+        return secret.LogInAsync(AttemptAsync, e => provider.Classify(e).Kind == FaultKind.Rejected).AsTask();
+
+        async ValueTask<T> AttemptAsync(string _)
+        {
+            body?.Position = 0;
+            return await request(cancellationToken);
         }
     }
 

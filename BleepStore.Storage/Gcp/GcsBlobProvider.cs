@@ -29,6 +29,8 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
     /// <summary>The storage classes of new objects, or null for the provider's default.</summary>
     public ProviderClasses? Classes { get; init; }
 
+    public RotatingSecret? Secret { get; init; }
+
     public string Name => BackendName;
 
     public string Location => $"gs://{bucket}/{prefix}".TrimEnd('/');

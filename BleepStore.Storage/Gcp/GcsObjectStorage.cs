@@ -1,5 +1,4 @@
 using BleepStore.Storage.Gateways;
-using Google.Apis.Auth.OAuth2;
 using Google.Apis.Http;
 using Google.Apis.Services;
 using Google.Apis.Storage.v1;
@@ -49,11 +48,12 @@ public static class GcsObjectStorage
         );
 
     internal static GcsBlobProvider ConnectAs(
-        GoogleCredential? credential,
+        IConfigurableHttpClientInitializer? credential,
         string? endpointUrl,
         string bucket,
         string prefix,
-        ProviderClasses? classes = null
+        ProviderClasses? classes = null,
+        RotatingSecret? secret = null
     )
     {
 #pragma warning disable CA2000 // The provider disposes it.
@@ -69,6 +69,6 @@ public static class GcsObjectStorage
         );
 #pragma warning restore CA2000
         service.HttpClient.Timeout = Timeout.InfiniteTimeSpan;
-        return new GcsBlobProvider(service, bucket, prefix) { Classes = classes };
+        return new GcsBlobProvider(service, bucket, prefix) { Classes = classes, Secret = secret };
     }
 }

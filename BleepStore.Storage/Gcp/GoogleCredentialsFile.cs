@@ -12,11 +12,17 @@ internal static class GoogleCredentialsFile
 {
     /// <summary>Creates a credential from the file, limited to the given OAuth scope.</summary>
     /// <exception cref="InvalidDataException">The file is invalid or has an unsupported type.</exception>
-    public static GoogleCredential Read(string file, string scope)
+    public static GoogleCredential Read(string file, string scope) => Parse(File.ReadAllText(file), file, scope);
+
+    /// <summary>Returns the file's text as a secret that follows the file.</summary>
+    public static RotatingSecret Watch(string file, string scope, TimeProvider time) =>
+        new(File.ReadAllText(file), () => ReadAgain(file, scope)) { Time = time };
+
+    /// <inheritdoc cref="Read"/>
+    public static GoogleCredential Parse(string json, string file, string scope)
     {
         try
         {
-            var json = File.ReadAllText(file);
             using var document = JsonDocument.Parse(json);
             return document.RootElement.TryGetProperty("type", out var type)
                 ? CredentialFactory.FromJson(json, type.GetString()).CreateScoped(scope)
@@ -38,6 +44,20 @@ internal static class GoogleCredentialsFile
             )
         {
             throw new InvalidDataException($"{file} is not a valid Google credentials file: {e.Message}", e);
+        }
+    }
+
+    private static (string? Secret, string? Error) ReadAgain(string file, string scope)
+    {
+        try
+        {
+            var json = File.ReadAllText(file);
+            _ = Parse(json, file, scope);
+            return (json, null);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
+        {
+            return (null, e.Message);
         }
     }
 }

@@ -188,7 +188,11 @@ public sealed class PostgresConnectionTests
             await using var hosts = new PostgresHosts([
                 .. PostgresConnection
                     .Parse(text, usesToken: false, name => environment.GetValueOrDefault(name))
-                    .Select(endpoint => new PostgresHost(endpoint, passwordProvider: null)),
+                    .Select(endpoint => new PostgresHost(
+                        new RotatingSecret(text),
+                        _ => endpoint,
+                        passwordProvider: null
+                    )),
             ]);
             await using var connection = await hosts.RunAsync(
                 session => ValueTask.FromResult(session.Connection),

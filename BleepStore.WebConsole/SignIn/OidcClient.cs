@@ -80,17 +80,46 @@ internal sealed class OidcClient(
         CancellationToken cancellationToken
     )
     {
-        var endpoints = await GetEndpointsAsync(cancellationToken);
-        var form = new Dictionary<string, string>(StringComparer.Ordinal)
+        var grant = new Dictionary<string, string>(StringComparer.Ordinal)
         {
             ["grant_type"] = "authorization_code",
             ["code"] = code,
             ["code_verifier"] = verifier,
             ["redirect_uri"] = redirectUri,
         };
+        var secret = Client.ClientSecret?.Value;
+        var (status, body) = await RequestTokenAsync(grant, secret, cancellationToken);
+
+        // A provider authenticates the client before it spends the code.
+        var isRejected =
+            status == HttpStatusCode.Unauthorized
+            || FindText(body, "error") is "invalid_client" or "unauthorized_client";
+        if (isRejected && Client.ClientSecret?.TryReplace(secret!) == true)
+        {
+            secret = Client.ClientSecret.Value;
+            (status, body) = await RequestTokenAsync(grant, secret, cancellationToken);
+        }
+
+        if (status != HttpStatusCode.OK || FindText(body, "id_token") is not { } idToken)
+        {
+            throw DescribeFailure(status, FindText(body, "error"));
+        }
+
+        Client.ClientSecret?.Accept(secret!);
+        return idToken;
+    }
+
+    private async Task<(HttpStatusCode Status, string Body)> RequestTokenAsync(
+        Dictionary<string, string> grant,
+        string? secret,
+        CancellationToken cancellationToken
+    )
+    {
+        var endpoints = await GetEndpointsAsync(cancellationToken);
+        var form = new Dictionary<string, string>(grant, StringComparer.Ordinal);
         using var request = new HttpRequestMessage(HttpMethod.Post, endpoints.Token);
         request.Headers.Accept.ParseAdd("application/json");
-        if (Client.ClientSecret is { } secret && !endpoints.WantsSecretInBody)
+        if (secret is not null && !endpoints.WantsSecretInBody)
         {
             var credentials = $"{Uri.EscapeDataString(Client.ClientId)}:{Uri.EscapeDataString(secret)}";
             request.Headers.Authorization = new AuthenticationHeaderValue(
@@ -101,20 +130,17 @@ internal sealed class OidcClient(
         else
         {
             form["client_id"] = Client.ClientId;
-            if (Client.ClientSecret is not null)
+            if (secret is not null)
             {
-                form["client_secret"] = Client.ClientSecret;
+                form["client_secret"] = secret;
             }
         }
 
         request.Content = new FormUrlEncodedContent(form);
-        var (status, body) = await CallAsync(
+        return await CallAsync(
             (provider, token) => http.SendAsync(settings.RootAccountId, provider, request, token),
             cancellationToken
         );
-        return status == HttpStatusCode.OK && FindText(body, "id_token") is { } idToken
-            ? idToken
-            : throw DescribeFailure(status, FindText(body, "error"));
     }
 
     // The provider's error_description is not passed on, because it can quote the request, including the client secret.

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Net;
-using System.Security.Cryptography;
-using System.Text;
+using BleepStore.Common;
 using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Wire.Protocol;
 using Microsoft.Net.Http.Headers;
@@ -11,7 +10,7 @@ namespace BleepStore.Admin.Observability.Metrics;
 /// <summary>Access settings for <c>/metrics</c>.</summary>
 /// <param name="IsPublic">Allows unauthenticated access (<c>observability.metrics_public</c>).</param>
 /// <param name="AdminToken">An optional bearer token that grants access.</param>
-internal sealed record MetricsAccess(bool IsPublic, string? AdminToken);
+internal sealed record MetricsAccess(bool IsPublic, RotatingSecret? AdminToken);
 
 /// <summary>Serves <c>/metrics</c>. Remote callers need the admin token unless metrics are public.</summary>
 internal sealed class MetricsEndpoint(
@@ -25,8 +24,6 @@ internal sealed class MetricsEndpoint(
     TierGauges? tiers = null
 )
 {
-    private readonly byte[]? _tokenHash = string.IsNullOrEmpty(access.AdminToken) ? null : Hash(access.AdminToken);
-
     public async Task WriteAsync(HttpContext context)
     {
         var response = context.Response;
@@ -116,10 +113,8 @@ internal sealed class MetricsEndpoint(
     private bool HasToken(string authorization)
     {
         const string scheme = "Bearer ";
-        return _tokenHash is not null
+        return access.AdminToken is { } token
             && authorization.StartsWith(scheme, StringComparison.OrdinalIgnoreCase)
-            && CryptographicOperations.FixedTimeEquals(Hash(authorization[scheme.Length..].Trim()), _tokenHash);
+            && token.Verify(authorization[scheme.Length..].Trim());
     }
-
-    private static byte[] Hash(string token) => SHA256.HashData(Encoding.UTF8.GetBytes(token));
 }

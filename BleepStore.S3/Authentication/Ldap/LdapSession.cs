@@ -89,14 +89,21 @@ internal sealed class LdapSession(Uri server, LdapSettings settings) : IAsyncDis
 
     private async Task BindLookupAccountAsync(LdapConnection connection, CancellationToken cancellationToken)
     {
-        if (
-            await connection.BindAsync(settings.BindDn, settings.BindPassword, cancellationToken) is
-            { Result: not LdapResult.Success } rejection
-        )
+        var password = settings.BindPassword.Value;
+        var response = await connection.BindAsync(settings.BindDn, password, cancellationToken);
+        if (response.Result != LdapResult.Success && settings.BindPassword.TryReplace(password))
+        {
+            password = settings.BindPassword.Value;
+            response = await connection.BindAsync(settings.BindDn, password, cancellationToken);
+        }
+
+        if (response.Result != LdapResult.Success)
         {
             throw new LdapException(
-                $"The server rejected auth.ldap.bind_dn and bind_password with {rejection.Description}."
+                $"The server rejected auth.ldap.bind_dn and bind_password with {response.Description}."
             );
         }
+
+        settings.BindPassword.Accept(password);
     }
 }

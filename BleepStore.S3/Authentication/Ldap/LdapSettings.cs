@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography.X509Certificates;
+using BleepStore.Common;
 using BleepStore.Metadata.Records;
 
 namespace BleepStore.S3.Authentication.Ldap;
@@ -9,7 +10,7 @@ namespace BleepStore.S3.Authentication.Ldap;
 internal sealed record LdapSettings(
     ImmutableArray<Uri> Servers,
     string BindDn,
-    string BindPassword,
+    RotatingSecret BindPassword,
     ImmutableArray<string> UserBases,
     LdapFilter UserFilter
 )

@@ -31,6 +31,8 @@ internal sealed class VaultClient(VaultSession session)
         var (response, token) = await SendAsync(path, body, cancellationToken);
         if (response.Status != HttpStatusCode.Forbidden)
         {
+            // This has no effect unless the token is the content of the file.
+            session.Login.Secret.Content.Accept(token);
             await session.RenewAsync(cancellationToken);
             return response;
         }

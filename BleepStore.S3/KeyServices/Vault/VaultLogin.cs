@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using BleepStore.Common;
 
 namespace BleepStore.S3.KeyServices.Vault;
 
@@ -12,8 +13,19 @@ internal enum VaultMethod
 
 /// <summary>A file that holds a token or a secret ID.</summary>
 /// <param name="Setting">The configuration key that names the file.</param>
-/// <param name="Read">Reads the secret, which may change at any time. Throws a <see cref="KeyServiceException"/> if that fails.</param>
-internal sealed record VaultSecret(string Setting, string Path, Func<string> Read);
+/// <param name="Content">Follows the file. It is empty until the file has been read.</param>
+internal sealed record VaultSecret(string Setting, string Path, RotatingSecret Content)
+{
+    /// <summary>Returns the secret to use. The file is read each time, because an agent may replace it before the old secret fails.</summary>
+    /// <exception cref="KeyServiceException">The file has never been usable.</exception>
+    public string Read()
+    {
+        Content.Reload(onlyIfChanged: true);
+        return Content.Value is { Length: > 0 } secret
+            ? secret
+            : throw new KeyServiceException($"{Setting}: {Content.Error}");
+    }
+}
 
 /// <summary>One set of credentials for one Vault.</summary>
 /// <param name="Mount">The path of the auth method. Empty for a token file.</param>
@@ -36,13 +48,6 @@ internal sealed record VaultLogin(
     public string CredentialKey => string.Join('\n', RoleKey, Secret.Path, Connection.CaFile);
 
     public static bool IsToken(string text) => text.Length > 0 && text.All(letter => letter is > ' ' and <= '~');
-
-    /// <summary>Reads the token of <see cref="VaultMethod.TokenFile"/>.</summary>
-    /// <exception cref="KeyServiceException">The file is unusable.</exception>
-    public string ReadToken() =>
-        Secret.Read() is var token && IsToken(token)
-            ? token
-            : throw new KeyServiceException("The Vault token file must contain only the token, on one line.");
 
     public JsonObject CreateRequest(string secret) =>
         Method == VaultMethod.AppRole

@@ -31,6 +31,11 @@ internal sealed class VaultSession(VaultLogin login, VaultLogins logins) : IVaul
     {
         if (login.Method == VaultMethod.TokenFile || _token is not { } token || token.Value != rejected)
         {
+            if (login.Method == VaultMethod.TokenFile)
+            {
+                _ = login.Secret.Content.TryReplace(rejected);
+            }
+
             var current = await GetAsync(cancellationToken);
             return current == rejected ? null : current;
         }
@@ -98,7 +103,7 @@ internal sealed class VaultSession(VaultLogin login, VaultLogins logins) : IVaul
 
     private string ReadToken()
     {
-        var token = login.ReadToken();
+        var token = login.Secret.Read();
         lock (_lock)
         {
             if (_renewal?.Token != token)
@@ -126,7 +131,11 @@ internal sealed class VaultSession(VaultLogin login, VaultLogins logins) : IVaul
                 Use(token: null);
             }
 
-            var token = await logins.LogInAsync(login, login.Secret.Read(), cancellationToken);
+            _ = login.Secret.Read();
+            var token = await login.Secret.Content.LogInAsync(
+                async secret => await logins.LogInAsync(login, secret, cancellationToken),
+                e => e is KeyServiceException { IsDenied: true }
+            );
             RoleName = token.RoleName;
             Use(token);
             return token.Value;

@@ -60,7 +60,7 @@ internal sealed class VaultTrial(VaultLogin login, VaultLogins running, HashSet<
 
     private async Task<string> ReadTokenAsync(CancellationToken cancellationToken)
     {
-        var token = login.ReadToken();
+        var token = login.Secret.Read();
         ExpiresAt = await VaultTokenEnd.FindAsync(login.Connection, token, running.Time, cancellationToken);
         return token;
     }

@@ -170,7 +170,9 @@ public sealed class SystemEndpointsTests
     [Fact]
     public async Task Metrics_require_a_local_client_or_the_token()
     {
-        await using var host = await SystemEndpointsHost.StartAsync(new ObservabilitySettings(AdminToken: "s3cret"));
+        await using var host = await SystemEndpointsHost.StartAsync(
+            new ObservabilitySettings(AdminToken: new("s3cret"))
+        );
         (await host.SendAsync("/metrics", headers: ("X-Forwarded-For", "192.0.2.7"))).Status.ShouldBe(
             HttpStatusCode.Unauthorized
         );

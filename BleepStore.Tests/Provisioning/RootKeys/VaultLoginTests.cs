@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using BleepStore.Configuration.Sections;
 using BleepStore.S3.KeyServices.Vault;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.Tests.Support.Processes;
@@ -255,7 +256,7 @@ public sealed class VaultLoginTests : IDisposable
             VaultMethod.AppRole,
             "approle",
             "server",
-            new VaultSecret("secret_id_file", SecretFile, () => File.ReadAllText(SecretFile))
+            KeyServiceReader.Secret("secret_id_file", SecretFile)
         );
 
     private async Task<string> NewSecretIdAsync(VaultServer vault, JsonObject? settings = null)

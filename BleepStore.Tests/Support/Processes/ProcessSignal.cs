@@ -7,6 +7,7 @@ namespace BleepStore.Tests.Support.Processes;
 /// <summary>Sends the signals that .NET's <see cref="Process"/> cannot send, to one process by its id.</summary>
 internal static partial class ProcessSignal
 {
+    public const int Hangup = 1;
     public const int Interrupt = 2;
     public const int Kill = 9;
     public const int Terminate = 15;
