@@ -5,39 +5,91 @@ namespace BleepStore.Configuration;
 
 /// <summary>
 /// Selects the settings that must match on all servers of a store, in a form that does not depend on their source or on the order of a list.
+/// A setting is compared unless it is listed here. Other releases compare by name, so the form of a released value must never change.
 /// </summary>
 internal static class SharedSettings
 {
-    private static readonly string[] Keys =
+    // Keys and sections that describe one server: its addresses, paths, hardware and log output.
+    private static readonly string[] Local =
     [
-        "server.compatibility",
-        "server.region",
-        "server.public_acls",
-        "server.cors_default_origins",
-        "server.max_object_size",
-        "auth.access_key",
-        "auth.secret_key",
-        "auth.signature_v2",
-        "auth.oidc.trusted_hosts",
-        "auth.oidc.key_roles",
-        "auth.oidc.key_lifetime",
-        "encryption.default",
-        "encryption.kms.max_outage",
-        "lifecycle.enabled",
-        "lifecycle.day",
-        "limits.upload_lease",
-        "limits.max_buckets_per_account",
-        "limits.default_quota.max_bytes",
-        "limits.default_quota.max_objects",
-        "storage.code",
-        "storage.delete_grace_period",
-        "storage.orphan_quarantine",
-        "scrub.interval",
-        "scrub.tiers",
-        "backup.target",
-        "backup.interval",
-        "backup.keep",
+        "data",
+        "server.host",
+        "server.port",
+        "server.admin_host",
+        "server.admin_port",
+        "server.tls",
+        "server.read_only",
+        "server.drain_delay",
+        "server.shutdown_timeout",
+        "console.enabled",
+        "console.url",
+        "console.s3_url",
+        "logging.level",
+        "logging.format",
+        "limits.max_connections",
+        "limits.request_memory",
+        "metadata",
+        "storage.disks",
+        "storage.metadata_log_disks",
+        "storage.local",
+        "storage.memory",
+        "storage.sqlite",
+        "storage.min_free",
+        "storage.repair_rate",
+        "scrub.rate",
+        "cluster.node_id",
+        "cluster.zone",
+        "cluster.advertise_addr",
+        "cluster.bind_addr",
+        "cluster.bind_port",
+        "cluster.data_dir",
+        "cluster.peers",
+        "cluster.discovery",
+        "cluster.dns",
+        "cluster.etcd",
+        "cluster.secret",
+        "cluster.previous_secret",
+        "auth.ldap.timeout",
+        "auth.ldap.start_tls",
+        "auth.ldap.verify_certificate",
     ];
+
+    // Parts of a key, in any section, that say how one server reaches a provider or a key service. So does every path of a file.
+    private static readonly string[] LocalParts =
+    [
+        "root_dir",
+        "endpoint_url",
+        "use_path_style",
+        "use_managed_identity",
+        "access_key_id",
+        "secret_access_key",
+        "connection_string",
+        "address",
+        "approle",
+        "kubernetes",
+    ];
+
+    // These are applied to the store, also without a restart, so what a server has loaded at startup says nothing about its behavior.
+    private static readonly string[] Declarations =
+    [
+        "server.buckets",
+        "auth.users",
+        "auth.groups",
+        "auth.policies",
+        "auth.roles",
+        "auth.oidc.providers",
+        "replication.targets",
+    ];
+
+    // The fields that identify an entry. The entries of any other list are compared by position.
+    private static readonly Dictionary<string, string[]> Identities = new(StringComparer.Ordinal)
+    {
+        ["auth.ldap.mappings"] = ["user", "group"],
+        ["queue.targets"] = ["name"],
+        ["storage.tiers"] = ["name"],
+        ["encryption.kms.keys"] = ["id"],
+        ["limits.accounts"] = ["id"],
+    };
 
     private static readonly string[] UnorderedLists =
     [
@@ -50,75 +102,93 @@ internal static class SharedSettings
         "cors_default_origins",
         "trusted_hosts",
         "key_roles",
+        "domains",
+        "website_domains",
+        "trusted_proxies",
+        "roles",
+        "scopes",
     ];
 
-    /// <summary>Returns the values by name. A field of a list, such as <c>queue.targets.url</c>, holds the values of all entries.</summary>
-    public static Dictionary<string, string> Select(ImmutableArray<EffectiveSetting> effective)
+    /// <summary>
+    /// Returns a function that selects a running server's settings. Its argument says whether to read the secret files again. It returns the same
+    /// instance until a secret changes.
+    /// </summary>
+    public static Func<bool, IReadOnlyDictionary<string, string>> Follow(BleepStoreOptions options)
     {
-        var values = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var setting in effective.Where(setting => IsShared(setting.Key)))
+        string[]? secrets = null;
+        Dictionary<string, string> values = [];
+        return reread =>
         {
-            values[setting.Key] = Normalize(setting);
-        }
-
-        AddList("auth.ldap.mappings", ["user", "group"], _ => true);
-        AddList("queue.targets", ["name"], IsSinkField);
-        AddList("storage.tiers", ["name"], field =>
-            field.Split('.')[^1] is "backend" or "classes" or "bucket" or "container" or "prefix" or "storage_class"
-        );
-        AddList("encryption.kms.keys", ["id"], field =>
-            field is "material" or "accounts" or "vault.key" or "aws_kms.key"
-        );
-
-        // The first key is the default.
-        values["encryption.kms.keys.0.id"] = effective
-            .FirstOrDefault(setting => setting.Key == "encryption.kms.keys.0.id")
-            ?.Value
-            ?? "";
-        return values;
-
-        void AddList(string list, string[] identity, Func<string, bool> isCompared)
-        {
-            var fields = effective
-                .Where(setting => setting.Key.StartsWith(list + ".", StringComparison.Ordinal))
-                .Select(setting => (Path: setting.Key[(list.Length + 1)..].Split('.', 2), Value: Normalize(setting)))
-                .Where(field => field.Path.Length == 2)
-                .Select(field => (Entry: field.Path[0], Name: field.Path[1], field.Value))
-                .ToLookup(field => identity.Contains(field.Name, StringComparer.Ordinal));
-            var labels = fields[true]
-                .GroupBy(field => field.Entry, StringComparer.Ordinal)
-                .ToDictionary(
-                    entry => entry.Key,
-                    entry => string.Join('/', entry.Select(field => field.Value)),
-                    StringComparer.Ordinal
-                );
-            values[list] = JoinSorted(labels.Values);
-            foreach (
-                var same in fields[false]
-                    .Where(field => isCompared(field.Name))
-                    .GroupBy(field => field.Name, StringComparer.Ordinal)
-            )
+            string[] latest = [.. options.Secrets.ListLatest(reread).Values];
+            if (secrets is null || !latest.SequenceEqual(secrets, StringComparer.Ordinal))
             {
-                values[$"{list}.{same.Key}"] = JoinSorted(
-                    same.Select(field => $"{labels.GetValueOrDefault(field.Entry)}={field.Value}")
-                );
+                secrets = latest;
+                values = Select(options.ListCurrentSettings(reread: false));
             }
-        }
+
+            return values;
+        };
     }
 
-    // Paths, timeouts and the security of a connection can depend on where a server runs.
-    private static bool IsShared(string key) =>
-        key.Split('.') switch
+    /// <summary>
+    /// Returns the values by name. A field of a list, such as <c>queue.targets.url</c>, holds the values of all entries, and so does a map. The
+    /// names appear in the public health report, so they contain nothing that the user has chosen.
+    /// </summary>
+    public static Dictionary<string, string> Select(ImmutableArray<EffectiveSetting> effective)
+    {
+        Field[] fields = [.. effective.Select(ToField).Where(field => IsShared(field.Name))];
+        var values = Identities.Keys.ToDictionary(list => list, _ => "", StringComparer.Ordinal);
+        foreach (var same in fields.Where(field => field.List is null).GroupBy(field => field.Name, StringComparer.Ordinal))
         {
-            ["auth", "ldap", var name] => name is not ("ca_file" or "timeout" or "start_tls" or "verify_certificate"),
-            ["queue", _] => true,
-            ["queue", not "targets", var field] => IsSinkField(field),
-            _ => Keys.Contains(key, StringComparer.Ordinal),
-        };
+            values[same.Key] = JoinSorted(same.Select(field => field.Value).Distinct(StringComparer.Ordinal));
+        }
 
-    // A field with a dot belongs to a map, such as HTTP headers, whose names must not appear in the public health report.
-    private static bool IsSinkField(string field) =>
-        !field.Contains('.', StringComparison.Ordinal) && !field.EndsWith("_file", StringComparison.Ordinal);
+        foreach (var list in fields.Where(field => field.List is not null).GroupBy(field => field.List!, StringComparer.Ordinal))
+        {
+            AddList(values, list.Key, [.. list]);
+        }
+
+        // The first key is the default.
+        const string defaultKey = "encryption.kms.keys.0.id";
+        values[defaultKey] = effective.FirstOrDefault(setting => setting.Key == defaultKey)?.Value ?? "";
+        return values;
+    }
+
+    private static void AddList(Dictionary<string, string> values, string list, Field[] fields)
+    {
+        string[] identity = [.. Identities.GetValueOrDefault(list, []).Select(name => $"{list}.{name}")];
+        var labels = fields
+            .GroupBy(field => field.Entry, StringComparer.Ordinal)
+            .ToDictionary(entry => entry.Key, LabelOf, StringComparer.Ordinal);
+        values[list] = JoinSorted(labels.Values);
+        foreach (var same in fields.Where(field => !IsIdentity(field)).GroupBy(field => field.Name, StringComparer.Ordinal))
+        {
+            values[same.Key] = JoinSorted(same.Select(field => $"{labels[field.Entry]}={field.Value}"));
+        }
+
+        bool IsIdentity(Field field) => identity.Contains(field.Name, StringComparer.Ordinal);
+
+        string LabelOf(IGrouping<string, Field> entry) =>
+            identity.Length == 0 ? entry.Key : string.Join('/', entry.Where(IsIdentity).Select(field => field.Value));
+    }
+
+    private static Field ToField(EffectiveSetting setting)
+    {
+        var parts = (setting.Map ?? setting.Key).Split('.');
+        var name = string.Join('.', parts.Where(part => !IsIndex(part)));
+        var value = setting.Map is null ? Normalize(setting) : $"{setting.Key[setting.Map.Length..]}={setting.Value}";
+        var index = Array.FindIndex(parts, IsIndex);
+        return index < 0
+            ? new Field(name, List: null, Entry: "", value)
+            : new Field(name, string.Join('.', parts[..index]), parts[index], value);
+
+        static bool IsIndex(string part) => part.All(char.IsAsciiDigit);
+    }
+
+    private static bool IsShared(string name) =>
+        !name.EndsWith("_file", StringComparison.Ordinal)
+        && !name.Split('.').Intersect(LocalParts, StringComparer.Ordinal).Any()
+        && !Local.Concat(Declarations).Any(key => (name + ".").StartsWith(key + ".", StringComparison.Ordinal));
 
     private static string Normalize(EffectiveSetting setting)
     {
@@ -131,4 +201,8 @@ internal static class SharedSettings
 
     private static string JoinSorted(IEnumerable<string> values) =>
         string.Join('\n', values.Order(StringComparer.Ordinal));
+
+    /// <param name="Name">The key without its list indexes.</param>
+    /// <param name="Entry">The index in <paramref name="List"/>.</param>
+    private sealed record Field(string Name, string? List, string Entry, string Value);
 }

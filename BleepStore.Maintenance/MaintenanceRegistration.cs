@@ -30,7 +30,7 @@ internal sealed record MaintenanceSettings(TimeSpan UploadLease, bool IsWritable
     public bool HasTiers { get; init; }
 
     /// <summary>The settings to compare with the other servers, or null if the store is not shared.</summary>
-    public IReadOnlyDictionary<string, string>? Shared { get; init; }
+    public Func<bool, IReadOnlyDictionary<string, string>>? Shared { get; init; }
 }
 
 /// <summary>Registers the background work.</summary>

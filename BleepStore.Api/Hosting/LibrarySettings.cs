@@ -52,7 +52,7 @@ internal static class LibrarySettings
             Scrub = options.Scrub,
             HasDirectory = options.ExternalUsers.Ldap is not null,
             HasTiers = !options.Tiers.IsEmpty,
-            Shared = store.Metadata.IsShared ? SharedSettings.Select(options.Effective) : null,
+            Shared = store.Metadata.IsShared ? SharedSettings.Follow(options) : null,
         };
 
     public static TransferSettings ForTransfer(BleepStoreOptions options, HostEnvironmentValues environment)

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
 using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Maintenance.Presence;
 
@@ -9,10 +10,11 @@ namespace BleepStore.Maintenance.Presence;
 /// Keyed hashes of a server's settings. The key is derived from the root key, so a reader of the database cannot test guesses of a secret.
 /// </summary>
 /// <param name="Stamp">Identifies the key in its upper half, and all values in its lower half. Never zero.</param>
-/// <param name="Text">A <c>name=hash</c> word for each setting.</param>
+/// <param name="Text">A <c>name=hash</c> word for each setting, after a word that identifies the release.</param>
 internal sealed record SettingHashes(string RootKeyId, long Stamp, string Text)
 {
-    public static SettingHashes Compute(IReadOnlyDictionary<string, string> settings, RootKey rootKey)
+    /// <param name="release">Null for this release.</param>
+    public static SettingHashes Compute(IReadOnlyDictionary<string, string> settings, RootKey rootKey, string? release = null)
     {
         var id = rootKey.Id;
         var key = rootKey.Derive("bleepstore/settings");
@@ -21,6 +23,7 @@ internal sealed record SettingHashes(string RootKeyId, long Stamp, string Text)
             settings
                 .OrderBy(setting => setting.Key, StringComparer.Ordinal)
                 .Select(setting => $"{setting.Key}={Hash($"{setting.Key}={setting.Value}"):x8}")
+                .Prepend($"#{Hash(release ?? BuildInformation.Version):x8}")
         );
         return new SettingHashes(id, ((long)((Hash("") >> 16) + 1) << 32) | Hash(text), text);
 
@@ -34,9 +37,24 @@ internal sealed record SettingHashes(string RootKeyId, long Stamp, string Text)
     /// <summary>Names the settings that differ from a peer's <see cref="Text"/>. A setting that only one release knows is left out.</summary>
     public string[] ListDifferences(string other)
     {
-        var words = other.Split(' ');
-        var names = words.Select(NameOf).ToHashSet(StringComparer.Ordinal);
-        return [.. Text.Split(' ').Except(words, StringComparer.Ordinal).Select(NameOf).Where(names.Contains)];
+        var ours = Text.Split(' ');
+        var theirs = other.Split(' ');
+        var names = theirs.Select(NameOf).ToHashSet(StringComparer.Ordinal);
+        var different = ours.Except(theirs, StringComparer.Ordinal).Select(NameOf).Where(names.Contains).ToList();
+        if (ours[0] == theirs[0])
+        {
+            // Within a release, a name that one server lacks is a part of the configuration that it lacks.
+            names.SymmetricExceptWith(ours.Select(NameOf));
+            foreach (var name in names.Order(StringComparer.Ordinal))
+            {
+                if (!different.Exists(parent => name.StartsWith(parent + ".", StringComparison.Ordinal)))
+                {
+                    different.Add(name);
+                }
+            }
+        }
+
+        return [.. different];
 
         static string NameOf(string word) => word.Split('=')[0];
     }

@@ -9,9 +9,9 @@ namespace BleepStore.Maintenance.Presence;
 /// Compares the settings that all servers of a store must share. A heartbeat carries one hash of them all. Only while those differ does one
 /// server of each configuration add a hash for each setting.
 /// </summary>
-/// <param name="settings">The values by name. They can be secret.</param>
+/// <param name="readSettings">Returns the values by name, which can be secret. Its argument says whether to read the secret files again.</param>
 internal sealed partial class SettingsAgreement(
-    IReadOnlyDictionary<string, string> settings,
+    Func<bool, IReadOnlyDictionary<string, string>> readSettings,
     RootKey rootKey,
     TimeProvider time,
     ILogger<SettingsAgreement> logger
@@ -24,7 +24,8 @@ internal sealed partial class SettingsAgreement(
     private const int MaxSettings = 8;
 
     private readonly RolloutWatch _rollout = new(time);
-    private SettingHashes _own = SettingHashes.Compute(settings, rootKey);
+    private IReadOnlyDictionary<string, string>? _settings;
+    private SettingHashes _own = SettingHashes.Compute(readSettings(false), rootKey);
     private Dictionary<long, string[]> _differences = [];
     private bool _sendsHashes;
     private volatile string? _problem;
@@ -39,8 +40,11 @@ internal sealed partial class SettingsAgreement(
 
     public ServerRecord AddTo(ServerRecord heartbeat)
     {
-        if (_own.RootKeyId != rootKey.Id)
+        // A difference may only mean that another server has already read a changed secret file.
+        var settings = readSettings(_differences.Count > 0);
+        if (_own.RootKeyId != rootKey.Id || settings != _settings)
         {
+            _settings = settings;
             _own = SettingHashes.Compute(settings, rootKey);
         }
 

@@ -56,12 +56,74 @@ public sealed class AgreementTests : StoreTest<ObservedEngine>
         "encryption.kms.keys.material"
     )]
     [InlineData("", "server: {port: 1, region: us-east-1}\nlogging: {level: debug}\nlimits: {upload_lease: 168h}", "")]
+    [InlineData("", "server: {domains: [s3.example.com]}", "server.domains")]
+    [InlineData("server: {domains: [a.example, b.example]}", "server: {domains: [b.example, a.example]}", "")]
+    [InlineData("", "server: {trusted_proxies: [10.0.0.1]}", "server.trusted_proxies")]
+    [InlineData("", "limits: {accounts: [{id: ann, requests_per_second: 5}]}", "limits.accounts")]
+    [InlineData(
+        "queue: {targets: [{name: a, type: kafka}]}",
+        "queue: {targets: [{name: a, type: kafka, properties: {linger.ms: 1}}]}",
+        "queue.targets.properties"
+    )]
+    [InlineData("", "data: elsewhere\nstorage: {min_free: 1GiB}\nconsole: {url: 'https://b.example'}", "")]
+    [InlineData("", "server: {buckets: [photos]}\nauth: {users: [{access_key: ann, secret_key: ann-secret}]}", "")]
     public void Names_the_settings_that_must_match(string first, string second, string expected)
     {
         var (own, other) = (SettingHashes.Compute(Select(first), _key), SettingHashes.Compute(Select(second), _key));
 
         string.Join(' ', own.ListDifferences(other.Text)).ShouldBe(expected);
         own.DiffersFrom(other.Stamp).ShouldBe(expected.Length > 0);
+    }
+
+    [Fact]
+    public void A_new_setting_is_compared_unless_only_one_release_knows_it()
+    {
+        var known = Load("").Effective;
+
+        SettingHashes Compute(string value, string release) =>
+            SettingHashes.Compute(SharedSettings.Select(known.Add(new("future.list.0.field", value, null, false))), _key, release);
+
+        Compute("a", "9.0").ListDifferences(Compute("b", "9.1").Text).ShouldBe(["future.list.field"]);
+        var current = SettingHashes.Compute(SharedSettings.Select(known), _key);
+        current.ListDifferences(Compute("a", "9.0").Text).ShouldBeEmpty();
+        Compute("a", "9.0").ListDifferences(current.Text).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void The_values_that_earlier_releases_compare_keep_their_form()
+    {
+        var values = Select(
+            $"""
+            {Ldap}
+            {Tier}
+            queue: {"{"}targets: [{Other}, {Hook}]{"}"}
+            """
+        );
+
+        values["auth.ldap.bind_password"].ShouldBe("hunter2");
+        values["auth.ldap.mappings"].ShouldBe("");
+        values["queue.targets"].ShouldBe("hook\nother");
+        values["queue.targets.url"].ShouldBe("hook=https://example.com/hunter2\nother=https://example.com/other");
+        values["storage.tiers.classes"].ShouldBe("cold=glacier");
+        values["storage.tiers.aws.bucket"].ShouldBe("cold=cold");
+        values["encryption.kms.keys.0.id"].ShouldBe("");
+    }
+
+    [Fact]
+    public async Task A_rotated_secret_is_a_difference_only_while_the_files_differ()
+    {
+        using var files = new TemporaryDirectory();
+        await File.WriteAllTextAsync(files.Join("a"), "the-first-admin-token", Cancellation);
+        await File.WriteAllTextAsync(files.Join("b"), "the-second-admin-token", Cancellation);
+        await using var running = await StartAsync("a", $"server: {{admin_token_file: '{files.Join("a")}'}}");
+        await using var restarted = await StartAsync("b", $"server: {{admin_token_file: '{files.Join("b")}'}}");
+        await RunAsync(TimeSpan.FromSeconds(9));
+        running.Settings.ListWarnings().ShouldHaveSingleItem().ShouldContain("node b: server.admin_token.");
+
+        File.Copy(files.Join("b"), files.Join("a"), overwrite: true);
+        await RunAsync(TimeSpan.FromSeconds(9));
+
+        _running.ShouldAllBe(server => server.Settings.ListWarnings().Length == 0);
     }
 
     [Fact]
@@ -192,14 +254,12 @@ public sealed class AgreementTests : StoreTest<ObservedEngine>
             .ShouldBeGreaterThanOrEqualTo(_time.GetUtcNow().AddMinutes(-2));
     }
 
-    private static Dictionary<string, string> Select(string yaml)
+    private static Dictionary<string, string> Select(string yaml) => SharedSettings.Select(Load(yaml).Effective);
+
+    private static BleepStoreOptions Load(string yaml)
     {
         using var file = new TemporaryFile(yaml);
-        return SharedSettings.Select(
-            ConfigurationLoader
-                .Load(file.Path, new Dictionary<string, string>(), new Dictionary<string, SourcedValue>())
-                .Effective
-        );
+        return ConfigurationLoader.Load(file.Path, new Dictionary<string, string>(), new Dictionary<string, SourcedValue>());
     }
 
     private static async Task<ServerRecord[]> ReadAsync(Server server) =>
@@ -242,7 +302,7 @@ public sealed class AgreementTests : StoreTest<ObservedEngine>
         var boot = new NodeBoot(0, await store.ExecuteAsync(start, Cancellation)) { ClusterNode = node };
         var runner = new JobRunner(_time);
         var jobs = new StoreJobs(runner);
-        var settings = new SettingsAgreement(Select(yaml), _key, _time, NullLogger<SettingsAgreement>.Instance);
+        var settings = new SettingsAgreement(SharedSettings.Follow(Load(yaml)), _key, _time, NullLogger<SettingsAgreement>.Instance);
         IHeartbeatPart[] parts = isEarlierRelease ? [] : [jobs, settings];
         var rejoiner = new Rejoiner(store, boot, new BlobIdSource(0, boot.Boot), _time);
         var heartbeat = new Heartbeat(
