@@ -71,6 +71,23 @@ internal sealed class RabbitMqBroker : IBroker
     public Task<IReadOnlyList<ReceivedEvent>> ReadAsync(string name, CancellationToken cancellationToken) =>
         PythonReader.ReadAsync("read_rabbitmq.py", cancellationToken, Text(_port), name);
 
+    /// <summary>Runs rabbitmqctl.</summary>
+    public Task ControlAsync(CancellationToken cancellationToken, params string[] arguments) =>
+        ToolProcess.RunSuccessfullyAsync(
+            new ToolCommand("/usr/lib/rabbitmq/bin/rabbitmqctl", arguments)
+            {
+                Environment = new Dictionary<string, string>
+                {
+                    ["HOME"] = _data.Path,
+                    ["RABBITMQ_NODENAME"] = $"test{_port}@localhost",
+                    ["ERL_EPMD_PORT"] = Text(_namesPort),
+                    ["RABBITMQ_CONF_ENV_FILE"] = _data.Join("none"),
+                    ["RABBITMQ_CTL_ERL_ARGS"] = "-kernel inet_dist_use_interface {127,0,0,1} +S 1:1 +sbwt none",
+                },
+            },
+            cancellationToken
+        );
+
     public async Task KillAsync() => await _process.DisposeAsync();
 
     public async Task RestartAsync(CancellationToken cancellationToken)

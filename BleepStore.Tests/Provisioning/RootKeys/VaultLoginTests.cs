@@ -110,6 +110,20 @@ public sealed class VaultLoginTests : IDisposable
     }
 
     [Fact]
+    public async Task An_empty_or_incomplete_token_file_does_not_replace_a_working_token()
+    {
+        await using var vault = await VaultServer.StartAsync("main");
+        var token = await File.ReadAllTextAsync(vault.TokenFile, Token);
+        var service = ServiceOf(new VaultLogins(_time).GetClient(AppRole(vault) with { Method = VaultMethod.TokenFile }));
+
+        foreach (var content in new[] { token, "", token[..10], token[..10] })
+        {
+            await File.WriteAllTextAsync(SecretFile, content, Token);
+            await WrapAsync(service);
+        }
+    }
+
+    [Fact]
     public async Task A_trial_leaves_no_token_and_spends_no_limited_use()
     {
         await using var vault = await StartWithAppRoleAsync();

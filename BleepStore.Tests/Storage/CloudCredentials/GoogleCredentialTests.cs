@@ -5,6 +5,7 @@ using System.Text.Json;
 using BleepStore.Emulators;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Storage.CloudCredentials;
+using BleepStore.Tests.EndToEnd.Rotation;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Metadata.Servers;
 using BleepStore.Tests.Support.Servers;
@@ -127,6 +128,30 @@ public sealed class GoogleCredentialTests : IAsyncLifetime
         );
 
         StartupRetry.IsTransient(failure).ShouldBe(isRetried);
+    }
+
+    [Fact]
+    public async Task Firestore_and_Cloud_Storage_read_the_credentials_file_again_when_its_key_is_revoked()
+    {
+        await using var google = await GcsServer.StartAsync();
+        await using var bucket = await RequireTokenAsync(google.Endpoint.Port, ProxyProtocol.Http);
+        await using var site = new RotationSite();
+        _identity.Lifetime = TimeSpan.FromSeconds(1);
+        var file = WriteCredentials("service_account");
+        var firestore = (await FindAsync(file)).ShouldNotBeNull();
+        await site.StartAsync(options =>
+            options
+                .Set("storage.backend", "gcp")
+                .Set("storage.gcp.bucket", GcsServer.Bucket)
+                .Set("storage.gcp.endpoint_url", bucket.Url.ToString())
+                .Set("storage.gcp.credentials_file", file)
+        );
+
+        WriteCredentials("external_account");
+        _identity.Map("/token", _ => null);
+
+        await site.FinishAsync();
+        await TestTimeout.UntilAsync(async () => await firestore.GetTokenAsync(Token) is not null && firestore.Secret.WasReplaced);
     }
 
     [Fact]

@@ -70,6 +70,12 @@ public sealed class TestServerOptions
         return this;
     }
 
+    public TestServerOptions Remove(string key)
+    {
+        _settings.Remove(key);
+        return this;
+    }
+
     /// <summary>Adds an <c>auth.users</c> entry, either as a separate account or as a user of <paramref name="account"/>.</summary>
     public TestServerOptions AddUser(
         string accessKey,
