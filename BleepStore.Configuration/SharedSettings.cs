@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using BleepStore.Configuration.Declarations;
 using BleepStore.Configuration.Reading;
 
 namespace BleepStore.Configuration;
@@ -69,18 +70,6 @@ internal static class SharedSettings
         "kubernetes",
     ];
 
-    // These are applied to the store, also without a restart, so what a server has loaded at startup says nothing about its behavior.
-    private static readonly string[] Declarations =
-    [
-        "server.buckets",
-        "auth.users",
-        "auth.groups",
-        "auth.policies",
-        "auth.roles",
-        "auth.oidc.providers",
-        "replication.targets",
-    ];
-
     // The fields that identify an entry. The entries of any other list are compared by position.
     private static readonly Dictionary<string, string[]> Identities = new(StringComparer.Ordinal)
     {
@@ -107,6 +96,9 @@ internal static class SharedSettings
         "trusted_proxies",
         "roles",
         "scopes",
+        "disks",
+        "metadata_log_disks",
+        "endpoints",
     ];
 
     /// <summary>
@@ -136,7 +128,9 @@ internal static class SharedSettings
     /// </summary>
     public static Dictionary<string, string> Select(ImmutableArray<EffectiveSetting> effective)
     {
-        Field[] fields = [.. effective.Select(ToField).Where(field => IsShared(field.Name))];
+        // Declarations are applied to the store, also without a restart, so what a server has loaded says nothing about its behavior.
+        var settings = effective.Where(setting => !DeclaredKeys.IsDeclared(setting.Key.Replace('.', ':')));
+        Field[] fields = [.. settings.Select(ToField).Where(field => IsShared(field.Name))];
         var values = Identities.Keys.ToDictionary(list => list, _ => "", StringComparer.Ordinal);
         foreach (var same in fields.Where(field => field.List is null).GroupBy(field => field.Name, StringComparer.Ordinal))
         {
@@ -188,9 +182,10 @@ internal static class SharedSettings
     private static bool IsShared(string name) =>
         !name.EndsWith("_file", StringComparison.Ordinal)
         && !name.Split('.').Intersect(LocalParts, StringComparer.Ordinal).Any()
-        && !Local.Concat(Declarations).Any(key => (name + ".").StartsWith(key + ".", StringComparison.Ordinal));
+        && !Local.Any(key => (name + ".").StartsWith(key + ".", StringComparison.Ordinal));
 
-    private static string Normalize(EffectiveSetting setting)
+    /// <summary>Returns a value in the form in which it is compared, with another server or with the configuration on disk.</summary>
+    public static string Normalize(EffectiveSetting setting)
     {
         var parts = setting.Key.Split('.');
         var value = parts is ["storage", "tiers", _, "name" or "backend" or "classes"]

@@ -190,6 +190,7 @@ internal sealed class RedisSink : IConnectedSink
             _ => SinkConventions.CauseOf(exception),
         };
 
+    /// <summary>A Redis client in use.</summary>
     /// <param name="MustClose">False for the shared client, unless it would keep reconnecting with a password that has been replaced.</param>
     private sealed record Client(IConnectionMultiplexer Redis, Func<bool> MustClose) : IAsyncDisposable
     {

@@ -13,6 +13,7 @@ namespace BleepStore.Maintenance.Presence;
 /// <param name="Text">A <c>name=hash</c> word for each setting, after a word that identifies the release.</param>
 internal sealed record SettingHashes(string RootKeyId, long Stamp, string Text)
 {
+    /// <summary>Hashes the values by name.</summary>
     /// <param name="release">Null for this release.</param>
     public static SettingHashes Compute(IReadOnlyDictionary<string, string> settings, RootKey rootKey, string? release = null)
     {

@@ -11,6 +11,7 @@ internal static class CosmosConnection
     public static bool SkipsCertificateCheck(string connectionString) =>
         connectionString.Contains("DisableServerCertificateValidation=true", StringComparison.OrdinalIgnoreCase);
 
+    /// <summary>Creates a client without connecting.</summary>
     /// <param name="key">Replaces the key in the connection string.</param>
     public static CosmosClient CreateClient(CosmosOptions options, TimeSpan requestTimeout, CosmosKey? key = null)
     {

@@ -22,6 +22,7 @@ internal sealed class PostgresHost : IAsyncDisposable
     private readonly RotatingClient<Pools> _pools;
     private volatile bool _isPooler;
 
+    /// <summary>Prepares the pool without connecting.</summary>
     /// <param name="endpointOf">Returns this host's part of a connection string.</param>
     public PostgresHost(
         RotatingSecret connectionString,

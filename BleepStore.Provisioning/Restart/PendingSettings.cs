@@ -18,8 +18,8 @@ internal sealed class PendingSettings(BleepStoreOptions running, OpenedStore sto
     /// <summary>Returns the keys in order.</summary>
     public string[] Find(BleepStoreOptions next)
     {
-        var before = ByKey(running);
-        var after = ByKey(next);
+        var before = ByKey(running.ListCurrentSettings(reread: true));
+        var after = ByKey(next.Effective);
         return
         [
             .. before
@@ -31,9 +31,9 @@ internal sealed class PendingSettings(BleepStoreOptions running, OpenedStore sto
     }
 
     // The declared entries are compared with the store instead.
-    private static Dictionary<string, EffectiveSetting> ByKey(BleepStoreOptions options) =>
-        options
-            .Effective.Where(setting => !DeclaredKeys.IsDeclared(setting.Key.Replace('.', ':')))
+    private static Dictionary<string, EffectiveSetting> ByKey(IEnumerable<EffectiveSetting> settings) =>
+        settings
+            .Where(setting => !DeclaredKeys.IsDeclared(setting.Key.Replace('.', ':')))
             .DistinctBy(setting => setting.Key, StringComparer.Ordinal)
             .ToDictionary(setting => setting.Key, StringComparer.Ordinal);
 
@@ -41,10 +41,6 @@ internal sealed class PendingSettings(BleepStoreOptions running, OpenedStore sto
     private static bool IsLoadedOnce(EffectiveSetting setting) =>
         setting.Origin is not null
         && setting.Key.Split('.') is [.., "etcd" or "ldap" or "vault", "ca_file" or "cert_file" or "key_file"];
-
-    /// <summary>Returns true for a secret whose file the server reads again when a login fails.</summary>
-    private static bool IsReread(string key) =>
-        key.Split('.') is ["metadata" or "storage" or "queue", ..] or ["auth", "ldap", ..] or ["cluster", "etcd", ..];
 
     private static string? FindDigest(string path)
     {
@@ -59,10 +55,6 @@ internal sealed class PendingSettings(BleepStoreOptions running, OpenedStore sto
         }
     }
 
-    // The order of a list has no effect.
-    private static string Normalize(EffectiveSetting setting) =>
-        setting.IsSecret ? setting.Value : string.Join(',', setting.Value.Split(',').Order(StringComparer.Ordinal));
-
     private bool Differs(EffectiveSetting? before, EffectiveSetting? after)
     {
         // A default changes only as the result of another setting.
@@ -76,12 +68,7 @@ internal sealed class PendingSettings(BleepStoreOptions running, OpenedStore sto
             return true;
         }
 
-        if (before.File is not null && before.File == after.File && IsReread(after.Key))
-        {
-            return false;
-        }
-
-        return Normalize(before) != Normalize(after)
+        return SharedSettings.Normalize(before) != SharedSettings.Normalize(after)
             || (_digests.TryGetValue(after.Key, out var digest) && digest != FindDigest(after.Value));
     }
 

@@ -44,6 +44,9 @@ public sealed class SecretFileTests : IDisposable
                     "BLEEPSTORE__AUTH__SECRET_KEY_FILE",
                     IsSecret: true
                 )
+                {
+                    File = _directory.Join("secret"),
+                }
             );
     }
 

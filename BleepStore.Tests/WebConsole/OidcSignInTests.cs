@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using BleepStore.Configuration;
+using BleepStore.Tests.Configuration;
 using BleepStore.Tests.S3.Identities.Oidc;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Servers;
@@ -98,6 +99,25 @@ public sealed class OidcSignInTests
     }
 
     [Fact]
+    public async Task A_rejected_client_secret_is_read_again_from_its_file()
+    {
+        using var file = new TemporaryFile("revoked");
+        await using var provider = await TestProvider.StartAsync();
+        await using var server = await TestServer.StartAsync(options =>
+            options
+                .Set("console.oidc.issuer", provider.Url)
+                .Set("console.oidc.client_id", TestProvider.ClientId)
+                .Set("console.oidc.client_secret_file", file.Path)
+                .Set("console.oidc.roles", "staff")
+        );
+        Serve(provider, 400, "error", "expected_with_the_right_secret");
+
+        await File.WriteAllTextAsync(file.Path, Secret, Cancellation);
+
+        (await RedeemAsync(server)).ShouldContain("returned HTTP 400");
+    }
+
+    [Fact]
     public async Task Enabling_sign_in_does_not_expose_buckets_to_anonymous_clients_of_the_console()
     {
         await using var provider = await TestProvider.StartAsync();
@@ -147,7 +167,7 @@ public sealed class OidcSignInTests
             {
                 var form = await context.Request.ReadFormAsync(context.RequestAborted);
                 context.Response.StatusCode =
-                    form["client_secret"] == Secret && form["code_verifier"] == "v" ? status : 418;
+                    form["client_secret"] == Secret && form["code_verifier"] == "v" ? status : 401;
                 body = new JsonObject { [field] = value };
             }
 

@@ -39,6 +39,21 @@ public sealed class RestartReportTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_secret_that_the_server_reads_again_is_pending_only_if_it_changes_the_destination()
+    {
+        _bed.Settings["queue.targets.0.name"] = "hook";
+        _bed.Settings["queue.targets.0.type"] = "webhook";
+        _bed.Settings["queue.targets.0.url_file"] = _bed.Write("url", "http://127.0.0.1:1/hook?token=first");
+        await _bed.StartAsync();
+
+        _bed.Write("url", "http://127.0.0.1:1/hook?token=second");
+        (await _bed.CheckAsync()).PendingSettings.ShouldBeEmpty();
+
+        _bed.Write("url", "http://127.0.0.1:1/other?token=second");
+        (await _bed.CheckAsync()).PendingSettings.ShouldBe(["queue.targets.0.url"]);
+    }
+
+    [Fact]
     public async Task The_report_names_the_versions_of_the_files_that_it_has_read_even_if_they_are_invalid()
     {
         var modified = new DateTime(2020, 1, 2, 3, 4, 5, DateTimeKind.Utc);
