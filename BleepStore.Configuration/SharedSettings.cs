@@ -35,9 +35,12 @@ internal static class SharedSettings
         "storage.local",
         "storage.memory",
         "storage.sqlite",
+        "storage.aws.region",
+        "storage.azure.account",
         "storage.min_free",
         "storage.repair_rate",
         "scrub.rate",
+        "cluster.enabled",
         "cluster.node_id",
         "cluster.zone",
         "cluster.advertise_addr",
@@ -132,12 +135,18 @@ internal static class SharedSettings
         var settings = effective.Where(setting => !DeclaredKeys.IsDeclared(setting.Key.Replace('.', ':')));
         Field[] fields = [.. settings.Select(ToField).Where(field => IsShared(field.Name))];
         var values = Identities.Keys.ToDictionary(list => list, _ => "", StringComparer.Ordinal);
-        foreach (var same in fields.Where(field => field.List is null).GroupBy(field => field.Name, StringComparer.Ordinal))
+        foreach (
+            var same in fields.Where(field => field.List is null).GroupBy(field => field.Name, StringComparer.Ordinal)
+        )
         {
             values[same.Key] = JoinSorted(same.Select(field => field.Value).Distinct(StringComparer.Ordinal));
         }
 
-        foreach (var list in fields.Where(field => field.List is not null).GroupBy(field => field.List!, StringComparer.Ordinal))
+        foreach (
+            var list in fields
+                .Where(field => field.List is not null)
+                .GroupBy(field => field.List!, StringComparer.Ordinal)
+        )
         {
             AddList(values, list.Key, [.. list]);
         }
@@ -155,7 +164,9 @@ internal static class SharedSettings
             .GroupBy(field => field.Entry, StringComparer.Ordinal)
             .ToDictionary(entry => entry.Key, LabelOf, StringComparer.Ordinal);
         values[list] = JoinSorted(labels.Values);
-        foreach (var same in fields.Where(field => !IsIdentity(field)).GroupBy(field => field.Name, StringComparer.Ordinal))
+        foreach (
+            var same in fields.Where(field => !IsIdentity(field)).GroupBy(field => field.Name, StringComparer.Ordinal)
+        )
         {
             values[same.Key] = JoinSorted(same.Select(field => $"{labels[field.Entry]}={field.Value}"));
         }
@@ -197,6 +208,7 @@ internal static class SharedSettings
     private static string JoinSorted(IEnumerable<string> values) =>
         string.Join('\n', values.Order(StringComparer.Ordinal));
 
+    /// <summary>One value of a setting.</summary>
     /// <param name="Name">The key without its list indexes.</param>
     /// <param name="Entry">The index in <paramref name="List"/>.</param>
     private sealed record Field(string Name, string? List, string Entry, string Value);

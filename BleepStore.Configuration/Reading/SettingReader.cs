@@ -290,7 +290,10 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
                 Secrets.Remove(entry);
                 if ((isFile ? ReadSecretFile(entry, $"{key}.{relative}", text, _ => true) : text) is { } value)
                 {
-                    found[name] = new(entry, value, (provider as ISettingOrigin)?.OriginOf(path), isSecret) { Map = key };
+                    found[name] = new(entry, value, (provider as ISettingOrigin)?.OriginOf(path), isSecret)
+                    {
+                        Map = key,
+                    };
                 }
             }
         }

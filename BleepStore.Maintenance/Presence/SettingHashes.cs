@@ -15,7 +15,11 @@ internal sealed record SettingHashes(string RootKeyId, long Stamp, string Text)
 {
     /// <summary>Hashes the values by name.</summary>
     /// <param name="release">Null for this release.</param>
-    public static SettingHashes Compute(IReadOnlyDictionary<string, string> settings, RootKey rootKey, string? release = null)
+    public static SettingHashes Compute(
+        IReadOnlyDictionary<string, string> settings,
+        RootKey rootKey,
+        string? release = null
+    )
     {
         var id = rootKey.Id;
         var key = rootKey.Derive("bleepstore/settings");
@@ -44,19 +48,16 @@ internal sealed record SettingHashes(string RootKeyId, long Stamp, string Text)
         var different = ours.Except(theirs, StringComparer.Ordinal).Select(NameOf).Where(names.Contains).ToList();
         if (ours[0] == theirs[0])
         {
-            // Within a release, a name that one server lacks is a part of the configuration that it lacks.
+            // Within a release, a name that one server lacks is configuration that it lacks. Another difference in its section explains it.
+            string[] sections = [.. different.Select(SectionOf)];
             names.SymmetricExceptWith(ours.Select(NameOf));
-            foreach (var name in names.Order(StringComparer.Ordinal))
-            {
-                if (!different.Exists(parent => name.StartsWith(parent + ".", StringComparison.Ordinal)))
-                {
-                    different.Add(name);
-                }
-            }
+            different.AddRange(names.Where(name => !sections.Contains(SectionOf(name), StringComparer.Ordinal)).Order(StringComparer.Ordinal));
         }
 
         return [.. different];
 
         static string NameOf(string word) => word.Split('=')[0];
+
+        static string SectionOf(string name) => name.Split('.')[0];
     }
 }

@@ -79,7 +79,10 @@ public sealed class RotatingSecretTests
     {
         await using var clients = new RotatingClient<MemoryStream>(_secret, _ => new MemoryStream());
         var finish = new TaskCompletionSource<bool>();
-        var slow = clients.LogInAsync(async _ => await finish.Task.WaitAsync(TestContext.Current.CancellationToken), _ => true);
+        var slow = clients.LogInAsync(
+            async _ => await finish.Task.WaitAsync(TestContext.Current.CancellationToken),
+            _ => true
+        );
         var old = clients.List().Single();
 
         _file = "new";

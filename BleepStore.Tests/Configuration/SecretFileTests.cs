@@ -54,11 +54,31 @@ public sealed class SecretFileTests : IDisposable
     [InlineData("metadata.postgres.connection_string", "postgres://a:x@db/app", "postgres://b:y@db/app", true)]
     [InlineData("metadata.postgres.connection_string", "postgres://a:x@db/app", "postgres://a:y@db/ap", false)]
     [InlineData("metadata.postgres.connection_string", "postgres://a:x@db", "postgres://b:x@db", false)]
-    [InlineData("metadata.postgres.connection_string", "Host=db;Username=a;Password=x", "Password=y;Username=a;Host=db", true)]
+    [InlineData(
+        "metadata.postgres.connection_string",
+        "Host=db;Username=a;Password=x",
+        "Password=y;Username=a;Host=db",
+        true
+    )]
     [InlineData("metadata.postgres.connection_string", "postgres://a:x@db/app", "postgres://a:y", false)]
-    [InlineData("metadata.cosmos.connection_string", "AccountEndpoint=https://a/;AccountKey=AAAA", "AccountEndpoint=https://a/;Acc", false)]
-    [InlineData("storage.azure.connection_string", "AccountName=a;AccountKey=AAAA", "AccountName=a;AccountKey=BBBB", true)]
-    [InlineData("storage.azure.connection_string", "AccountName=a;AccountKey=AAAA", "AccountName=b;AccountKey=AAAA", false)]
+    [InlineData(
+        "metadata.cosmos.connection_string",
+        "AccountEndpoint=https://a/;AccountKey=AAAA",
+        "AccountEndpoint=https://a/;Acc",
+        false
+    )]
+    [InlineData(
+        "storage.azure.connection_string",
+        "AccountName=a;AccountKey=AAAA",
+        "AccountName=a;AccountKey=BBBB",
+        true
+    )]
+    [InlineData(
+        "storage.azure.connection_string",
+        "AccountName=a;AccountKey=AAAA",
+        "AccountName=b;AccountKey=AAAA",
+        false
+    )]
     [InlineData("queue.rabbitmq.url", "amqp://a:x@one/v,amqp://a:x@two/v", "amqp://b:y@one/v,amqp://b:y@two/v", true)]
     [InlineData("queue.rabbitmq.url", "amqp://a:x@one/events", "amqp://a:y@one", false)]
     [InlineData("queue.redis.url", "cache:6379,password=x", "cache:6379,password=y", true)]
@@ -69,7 +89,12 @@ public sealed class SecretFileTests : IDisposable
     [InlineData("queue.kafka.password", "x", "y\0\0\0\0\0", false)]
     [InlineData("server.admin_token", "token-of-sixteen-characters", "too-short", false)]
     [InlineData("auth.secret_key", "first-secret", "second-secret", false)]
-    public void A_running_server_takes_only_valid_credentials_from_a_changed_file(string key, string first, string second, bool isTaken)
+    public void A_running_server_takes_only_valid_credentials_from_a_changed_file(
+        string key,
+        string first,
+        string second,
+        bool isTaken
+    )
     {
         var path = Write(first);
         var queue = key.Split('.') is ["queue", var kind, _] ? $"queue: {{enabled: true, backend: {kind}}}" : "";
@@ -77,7 +102,10 @@ public sealed class SecretFileTests : IDisposable
 
         File.WriteAllText(path, second);
 
-        options.ListCurrentSettings(reread: true).Last(setting => setting.Key == key).Value.ShouldBe(isTaken ? second : first);
+        options
+            .ListCurrentSettings(reread: true)
+            .Last(setting => setting.Key == key)
+            .Value.ShouldBe(isTaken ? second : first);
     }
 
     [Fact]

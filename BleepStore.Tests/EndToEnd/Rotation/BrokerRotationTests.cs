@@ -30,11 +30,16 @@ public sealed class BrokerRotationTests
         await rabbit.ControlAsync(Token, "add_user", "app", "first");
         await rabbit.ControlAsync(Token, "set_permissions", "app", ".*", ".*", ".*");
 
-        await RotateAsync("rabbitmq", rabbit, rabbit.Url.Replace("guest:guest", "app:first", StringComparison.Ordinal), async () =>
-        {
-            await rabbit.ControlAsync(Token, "change_password", "app", "second");
-            await rabbit.ControlAsync(Token, "close_all_connections", "rotation");
-        });
+        await RotateAsync(
+            "rabbitmq",
+            rabbit,
+            rabbit.Url.Replace("guest:guest", "app:first", StringComparison.Ordinal),
+            async () =>
+            {
+                await rabbit.ControlAsync(Token, "change_password", "app", "second");
+                await rabbit.ControlAsync(Token, "close_all_connections", "rotation");
+            }
+        );
     }
 
     [Fact]
@@ -101,7 +106,10 @@ public sealed class BrokerRotationTests
         await using var site = new RotationSite();
         await site.StartAsync(options =>
         {
-            options.Set("queue.enabled", "true").Set("queue.backend", kind).Set($"queue.{kind}.url_file", site.Write("url", url));
+            options
+                .Set("queue.enabled", "true")
+                .Set("queue.backend", kind)
+                .Set($"queue.{kind}.url_file", site.Write("url", url));
             foreach (var (name, value) in broker.SettingsFor("rotation").Where(setting => setting.Key != "url"))
                 options.Set($"queue.{kind}.{name}", value);
         });

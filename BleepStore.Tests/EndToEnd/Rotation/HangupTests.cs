@@ -26,6 +26,7 @@ public sealed class HangupTests
         var variables = new Dictionary<string, string?>
         {
             ["BLEEPSTORE__SERVER__ADMIN_TOKEN_FILE"] = files.Join("token"),
+            ["BLEEPSTORE__SERVER__ADMIN_PORT"] = "0",
             ["BLEEPSTORE__SERVER__TLS__CERT"] = certificate,
             ["BLEEPSTORE__SERVER__TLS__KEY"] = key,
             ["BLEEPSTORE__LOGGING__LEVEL"] = "info",
@@ -54,7 +55,8 @@ public sealed class HangupTests
         {
             using var expected = X509CertificateLoader.LoadCertificateFromFile(certificate);
             using var handler = new SocketsHttpHandler { UseProxy = false };
-            handler.SslOptions.RemoteCertificateValidationCallback = (_, shown, _, _) => shown?.GetCertHashString() == expected.GetCertHashString();
+            handler.SslOptions.RemoteCertificateValidationCallback = (_, shown, _, _) =>
+                shown?.GetCertHashString() == expected.GetCertHashString();
             using var http = new HttpClient(handler, disposeHandler: false);
             http.DefaultRequestHeaders.Authorization = new("Bearer", token);
             http.DefaultRequestHeaders.Add("X-Forwarded-For", "192.0.2.1");

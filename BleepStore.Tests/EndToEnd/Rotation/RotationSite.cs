@@ -85,7 +85,15 @@ internal sealed class RotationSite : IAsyncDisposable
         for (var number = 0; !_isStopping && await pace.WaitForNextTickAsync(Token); number++)
         {
             var key = $"key-{writer}-{number}.txt";
-            await Server.Client.PutObjectAsync(new() { BucketName = "data", Key = key, ContentBody = Content }, Token);
+            await Server.Client.PutObjectAsync(
+                new()
+                {
+                    BucketName = "data",
+                    Key = key,
+                    ContentBody = Content,
+                },
+                Token
+            );
             _written.Enqueue(key);
         }
     }

@@ -19,7 +19,11 @@ public sealed class StoreRotationTests
     public async Task PostgreSQL_gets_a_new_password_and_then_a_new_role()
     {
         await using var postgres = await PostgresServer.StartAsync(isDurable: false, Token);
-        await postgres.WriteFileAsync("pg_hba.conf", "host all bleep all trust\nhost all all all scram-sha-256\n", Token);
+        await postgres.WriteFileAsync(
+            "pg_hba.conf",
+            "host all bleep all trust\nhost all all all scram-sha-256\n",
+            Token
+        );
         await postgres.QueryAsync(
             "SELECT pg_reload_conf()",
             "CREATE ROLE app LOGIN PASSWORD 'first'",
@@ -27,7 +31,9 @@ public sealed class StoreRotationTests
         );
         await using var site = new RotationSite();
         await site.StartAsync(options =>
-            options.Set("metadata.engine", "postgres").Set("metadata.postgres.connection_string_file", Write("app:first"))
+            options
+                .Set("metadata.engine", "postgres")
+                .Set("metadata.postgres.connection_string_file", Write("app:first"))
         );
 
         site.Write("database", "");
@@ -62,7 +68,17 @@ public sealed class StoreRotationTests
     public async Task Etcd_gets_a_new_password()
     {
         await using var etcd = await EtcdServer.StartWithAsync("--max-txn-ops=8192", "--bcrypt-cost=4");
-        foreach (var command in new[] { "user add root:pw", "user add store:first", "role add root", "user grant-role store root", "auth enable" })
+        foreach (
+            var command in new[]
+            {
+                "user add root:pw",
+                "user add store:first",
+                "role add store",
+                "role grant-permission store --prefix=true readwrite bleepstore/",
+                "user grant-role store store",
+                "auth enable",
+            }
+        )
             await etcd.ControlAsync(command);
         await using var site = new RotationSite();
         await site.StartAsync(options =>
@@ -75,10 +91,18 @@ public sealed class StoreRotationTests
 
         site.Write("password", "second");
         using var http = new HttpClient { BaseAddress = etcd.Endpoint };
-        using var login = await http.PostAsJsonAsync("/v3/auth/authenticate", new { name = "root", password = "pw" }, Token);
+        using var login = await http.PostAsJsonAsync(
+            "/v3/auth/authenticate",
+            new { name = "root", password = "pw" },
+            Token
+        );
         var token = (string?)(await login.Content.ReadFromJsonAsync<JsonObject>(Token))!["token"];
         http.DefaultRequestHeaders.TryAddWithoutValidation("Authorization", token);
-        using var change = await http.PostAsJsonAsync("/v3/auth/user/changepw", new { name = "store", password = "second" }, Token);
+        using var change = await http.PostAsJsonAsync(
+            "/v3/auth/user/changepw",
+            new { name = "store", password = "second" },
+            Token
+        );
         change.EnsureSuccessStatusCode();
 
         await site.Server.Log.WaitForAsync("Switched to the new metadata.etcd.password");
@@ -121,7 +145,14 @@ public sealed class StoreRotationTests
         async Task<(string AccessKey, string Secret)> CreateKeyAsync(string user)
         {
             var key = await root.CreateUserWithKeyAsync(user);
-            (await root.IamAsync("PutUserPolicy", ("UserName", user), ("PolicyName", "all"), ("PolicyDocument", QueryClient.Allow("s3:*")))).Ok();
+            (
+                await root.IamAsync(
+                    "PutUserPolicy",
+                    ("UserName", user),
+                    ("PolicyName", "all"),
+                    ("PolicyDocument", QueryClient.Allow("s3:*"))
+                )
+            ).Ok();
             return key;
         }
     }
@@ -169,11 +200,13 @@ public sealed class StoreRotationTests
         });
 
         Write("second");
-        proxy.Authenticate = request => request.Headers.Authorization.ToString().Contains("Credential=second/", StringComparison.Ordinal);
+        proxy.Authenticate = request =>
+            request.Headers.Authorization.ToString().Contains("Credential=second/", StringComparison.Ordinal);
 
         await site.FinishAsync();
 
-        string Write(string key) => site.Write("credentials", $"[default]\naws_access_key_id = {key}\naws_secret_access_key = secret");
+        string Write(string key) =>
+            site.Write("credentials", $"[default]\naws_access_key_id = {key}\naws_secret_access_key = secret");
     }
 
     [Fact]

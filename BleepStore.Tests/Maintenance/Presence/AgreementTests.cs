@@ -81,7 +81,11 @@ public sealed class AgreementTests : StoreTest<ObservedEngine>
         var known = Load("").Effective;
 
         SettingHashes Compute(string value, string release) =>
-            SettingHashes.Compute(SharedSettings.Select(known.Add(new("future.list.0.field", value, null, false))), _key, release);
+            SettingHashes.Compute(
+                SharedSettings.Select(known.Add(new("future.list.0.field", value, null, false))),
+                _key,
+                release
+            );
 
         Compute("a", "9.0").ListDifferences(Compute("b", "9.1").Text).ShouldBe(["future.list.field"]);
         var current = SettingHashes.Compute(SharedSettings.Select(known), _key);
@@ -259,7 +263,11 @@ public sealed class AgreementTests : StoreTest<ObservedEngine>
     private static BleepStoreOptions Load(string yaml)
     {
         using var file = new TemporaryFile(yaml);
-        return ConfigurationLoader.Load(file.Path, new Dictionary<string, string>(), new Dictionary<string, SourcedValue>());
+        return ConfigurationLoader.Load(
+            file.Path,
+            new Dictionary<string, string>(),
+            new Dictionary<string, SourcedValue>()
+        );
     }
 
     private static async Task<ServerRecord[]> ReadAsync(Server server) =>
@@ -302,7 +310,12 @@ public sealed class AgreementTests : StoreTest<ObservedEngine>
         var boot = new NodeBoot(0, await store.ExecuteAsync(start, Cancellation)) { ClusterNode = node };
         var runner = new JobRunner(_time);
         var jobs = new StoreJobs(runner);
-        var settings = new SettingsAgreement(SharedSettings.Follow(Load(yaml)), _key, _time, NullLogger<SettingsAgreement>.Instance);
+        var settings = new SettingsAgreement(
+            SharedSettings.Follow(Load(yaml)),
+            _key,
+            _time,
+            NullLogger<SettingsAgreement>.Instance
+        );
         IHeartbeatPart[] parts = isEarlierRelease ? [] : [jobs, settings];
         var rejoiner = new Rejoiner(store, boot, new BlobIdSource(0, boot.Boot), _time);
         var heartbeat = new Heartbeat(

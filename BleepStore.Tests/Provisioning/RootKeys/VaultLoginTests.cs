@@ -114,7 +114,9 @@ public sealed class VaultLoginTests : IDisposable
     {
         await using var vault = await VaultServer.StartAsync("main");
         var token = await File.ReadAllTextAsync(vault.TokenFile, Token);
-        var service = ServiceOf(new VaultLogins(_time).GetClient(AppRole(vault) with { Method = VaultMethod.TokenFile }));
+        var service = ServiceOf(
+            new VaultLogins(_time).GetClient(AppRole(vault) with { Method = VaultMethod.TokenFile })
+        );
 
         foreach (var content in new[] { token, "", token[..10], token[..10] })
         {

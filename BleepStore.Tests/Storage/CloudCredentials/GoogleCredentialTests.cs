@@ -151,7 +151,9 @@ public sealed class GoogleCredentialTests : IAsyncLifetime
         _identity.Map("/token", _ => null);
 
         await site.FinishAsync();
-        await TestTimeout.UntilAsync(async () => await firestore.GetTokenAsync(Token) is not null && firestore.Secret.WasReplaced);
+        await TestTimeout.UntilAsync(async () =>
+            await firestore.GetTokenAsync(Token) is not null && firestore.Secret.WasReplaced
+        );
     }
 
     [Fact]
