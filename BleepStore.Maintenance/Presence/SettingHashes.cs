@@ -51,7 +51,11 @@ internal sealed record SettingHashes(string RootKeyId, long Stamp, string Text)
             // Within a release, a name that one server lacks is configuration that it lacks. Another difference in its section explains it.
             string[] sections = [.. different.Select(SectionOf)];
             names.SymmetricExceptWith(ours.Select(NameOf));
-            different.AddRange(names.Where(name => !sections.Contains(SectionOf(name), StringComparer.Ordinal)).Order(StringComparer.Ordinal));
+            different.AddRange(
+                names
+                    .Where(name => !sections.Contains(SectionOf(name), StringComparer.Ordinal))
+                    .Order(StringComparer.Ordinal)
+            );
         }
 
         return [.. different];
