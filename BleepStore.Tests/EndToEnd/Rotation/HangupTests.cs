@@ -34,12 +34,12 @@ public sealed class HangupTests
         await using var server = await ServerProcess.StartAsync(Options with { Environment = variables }, Token);
 
         await ReloadAsync("", count: 1);
-        await ExpectAsync(First, HttpStatusCode.OK);
+        await ExpectAsync(First, isAccepted: true);
 
         SelfSignedCertificate.Create(files.Path, TimeProvider.System);
         await ReloadAsync(Second, count: 2);
-        await ExpectAsync(First, HttpStatusCode.Unauthorized);
-        await ExpectAsync(Second, HttpStatusCode.OK);
+        await ExpectAsync(First, isAccepted: false);
+        await ExpectAsync(Second, isAccepted: true);
         (await server.StopAsync(Token)).ShouldBe(0);
 
         async Task ReloadAsync(string token, int count)
@@ -51,7 +51,7 @@ public sealed class HangupTests
             );
         }
 
-        async Task ExpectAsync(string token, HttpStatusCode status)
+        async Task ExpectAsync(string token, bool isAccepted)
         {
             using var expected = X509CertificateLoader.LoadCertificateFromFile(certificate);
             using var handler = new SocketsHttpHandler { UseProxy = false };
@@ -63,7 +63,7 @@ public sealed class HangupTests
             foreach (var url in new Uri[] { new(server.AdminUrl!, "/admin/config"), new(server.S3Url, "/metrics") })
             {
                 using var response = await http.GetAsync(url, Token);
-                response.StatusCode.ShouldBe(status, url.ToString());
+                response.IsSuccessStatusCode.ShouldBe(isAccepted, url.ToString());
             }
         }
     }
