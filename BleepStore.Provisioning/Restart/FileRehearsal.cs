@@ -119,7 +119,10 @@ internal sealed class FileRehearsal(RestartSubject server, BleepStoreOptions opt
         {
             RequireDatabase(options.Metadata.DatabaseFile.Path);
             RequireFile(Path.Join(options.Metadata.Directory, MetadataFiles.LockName));
-            FileOwners.RequireWritable(Path.Join(options.Metadata.Directory, SpaceReserve.FileName));
+
+            // Whether startup opens the reserve depends on the state of that file.
+            var reserve = Path.Join(options.Metadata.Directory, SpaceReserve.FileName);
+            Warn("the server might not start", () => FileOwners.RequireWritable(reserve));
         }
     }
 

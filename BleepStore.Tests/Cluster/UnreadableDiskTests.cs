@@ -83,6 +83,48 @@ public sealed class UnreadableDiskTests
         string.Join('\n', server.Log.StandardError).ShouldContain("cannot read and write " + directory);
     }
 
+    [Theory]
+    [InlineData("lock")]
+    [InlineData("objects/owner.json")]
+    [InlineData("objects/packs")]
+    public async Task The_restart_check_predicts_that_a_file_without_permissions_fails_the_start(string name)
+    {
+        const string AdminToken = "the-admin-token-of-this-test";
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "The server checks permissions only on Linux.");
+        TestRequirement.Program("setpriv", "util-linux");
+        using var home = new TemporaryDirectory();
+        await RunAsync("chmod", "777", home.Path);
+        var options = new ServerProcessOptions
+        {
+            DataDirectory = home.Path,
+            Launcher = Unprivileged,
+            Executable = await FindUsableServerAsync(home.Join("server")),
+            Environment = new Dictionary<string, string?>
+            {
+                ["HOME"] = home.Path,
+                ["BLEEPSTORE__SERVER__ADMIN_PORT"] = "0",
+                ["BLEEPSTORE__SERVER__ADMIN_TOKEN"] = AdminToken,
+            },
+        };
+        await using var server = await ServerProcess.StartAsync(options, Token);
+        using var admin = new HttpClient { BaseAddress = server.AdminUrl };
+        admin.DefaultRequestHeaders.Authorization = new("Bearer", AdminToken);
+        (await admin.GetStringAsync("/admin/restart-check", Token)).ShouldContain("\"result\": \"ok\"");
+
+        await RunAsync("chmod", "000", home.Join(name));
+        try
+        {
+            (await admin.GetStringAsync("/admin/restart-check", Token)).ShouldContain("\"step\": \"files\"");
+            await server.StopAsync(Token);
+            server.Relaunch();
+            (await server.WaitForExitAsync(TestTimeout.Limit, Token)).ShouldBe(ExitCodes.StoreUnavailable);
+        }
+        finally
+        {
+            await RunAsync("chmod", "700", home.Join(name));
+        }
+    }
+
     private static Dictionary<string, string?> SettingsOf(TemporaryDirectory home, string[] disks) =>
         new()
         {
