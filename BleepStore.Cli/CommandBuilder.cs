@@ -77,18 +77,25 @@ internal sealed class CommandBuilder(
         Func<ParseResult, ServerTarget, CancellationToken, Task<int>> action
     ) => Create(name, description, [.. symbols, url, .. _common.All], async (parsed, cancellationToken) =>
         {
-            var file = _common.GetConfigFile(parsed);
-            var flags = _common.GetOverrides(parsed);
-            var target = await ServerTarget.FindAsync(
-                file,
-                flags,
-                parsed.GetValue(url),
-                environment,
-                errors,
-                cancellationToken
-            );
+            var target = await FindTargetAsync(parsed, url, errors, cancellationToken);
             return await action(parsed, target, cancellationToken);
         });
+
+    /// <summary>Finds the server of a command that <see cref="CreateConnected"/> has created. A restarted server must be found again.</summary>
+    public Task<ServerTarget> FindTargetAsync(
+        ParseResult parsed,
+        Option<string?> url,
+        TextWriter warnings,
+        CancellationToken cancellationToken
+    ) =>
+        ServerTarget.FindAsync(
+            _common.GetConfigFile(parsed),
+            _common.GetOverrides(parsed),
+            parsed.GetValue(url),
+            environment,
+            warnings,
+            cancellationToken
+        );
 
     /// <summary>Creates a command that calls the admin API of a running server. Adds <c>--url</c>, <c>--config</c> and <c>--data</c>.</summary>
     public Command CreateAdmin(

@@ -19,31 +19,34 @@ internal static class ClusterAssessment
     public static ClusterStatus Assess(ClusterStatus status, PoolStatus? pool, params string[] outsiders)
     {
         var hasQuorum = status.Nodes.Any(node => node.Health?.MetadataLag is not null);
-        var problems = outsiders
-            .Select(node =>
-                $"Node {node} is not a member. If it does not rejoin within a minute, run 'bleepstore cluster add' on a member."
-            )
-            .Concat(
-                status.Nodes.SelectMany(node =>
-                    FindProblems(status, node, hasPoolProblems: pool is { Problems.IsEmpty: false })
-                )
-            )
-            .Concat(FindProblems(pool));
-        var warnings = status.Nodes.Length == 1 ? [] : FindRejoinWarnings(status);
         var outage = status.UsesDatabase
             ? "No node can reach the metadata database."
             : "The cluster has no quorum. Start the unreachable nodes.";
+        List<StatusFinding> problems = hasQuorum ? [] : [StatusKinds.QuorumLost.Create(outage)];
+        problems.AddRange(outsiders.Select(DescribeOutsider));
+        var hasPoolProblems = pool is { Findings.IsEmpty: false };
+        var messages = problems.ConvertAll(problem => problem.Message);
+        foreach (var node in status.Nodes)
+        {
+            StatusFinding[] state = FindProblem(status, node) is { } problem ? [problem.On(NameOf(node))] : [];
+            var checks = ListFailedChecks(node, hasPoolProblems);
+            messages.AddRange([
+                .. state.Select(finding => finding.Message),
+                .. checks.Select(check => $"Node {node.Id}: {check}"),
+            ]);
+            problems.AddRange(state);
+            problems.AddRange(
+                node.Health?.Report is null ? checks.Select(check => DescribeCheck(check).On(node.Id)) : []
+            );
+        }
+
+        var warnings = ListWarnings(status, pool);
         return status with
         {
             HasQuorum = hasQuorum,
-            Problems = [.. hasQuorum ? problems : problems.Prepend(outage)],
-            Warnings =
-            [
-                .. warnings
-                    .Concat(FindDrainWarnings(status, pool))
-                    .Concat([pool?.HeldCodeNote, status.EtcdWarning])
-                    .OfType<string>(),
-            ],
+            Findings = [.. problems, .. warnings],
+            Problems = [.. messages, .. FindProblems(pool)],
+            Warnings = [.. warnings.Select(warning => warning.Message)],
             UnderReplicatedBlobs = pool?.UnderReplicated.Blobs,
             UnderReplicatedBytes = pool?.UnderReplicated.Bytes,
             Nodes =
@@ -64,15 +67,57 @@ internal static class ClusterAssessment
 
     /// <summary>Returns a warning for each node that would be unable to find its peers if it lost its disks.</summary>
     public static ImmutableArray<string> FindRejoinWarnings(ClusterStatus status) =>
+        [.. ListRejoinRisks(status).Select(risk => risk.Message)];
+
+    private static IEnumerable<StatusFinding> ListRejoinRisks(ClusterStatus status) =>
+        status
+            .Nodes.Where(node => node.Health is { CanRejoin: false })
+            .Select(NameOf)
+            .Select(node =>
+                StatusKinds
+                    .NodeCannotRejoin.Create(status.UsesDatabase ? FounderWarning(node) : NoPeerWarning(node))
+                    .On(node)
+            );
+
+    private static List<StatusFinding> ListWarnings(ClusterStatus status, PoolStatus? pool)
+    {
+        List<StatusFinding> warnings =
         [
-            .. status
-                .Nodes.Where(node => node.Health is { CanRejoin: false })
-                .Select(node => node.Id.Length > 0 ? node.Id : node.Addr)
-                .Select(node => status.UsesDatabase ? FounderWarning(node) : NoPeerWarning(node)),
+            .. status.Nodes.Length == 1 ? [] : ListRejoinRisks(status),
+            .. FindDrainWarnings(status, pool),
         ];
+        if (pool?.HeldCodeNote is { } note)
+        {
+            warnings.Add(StatusKinds.CodeHeld.Create(note));
+        }
+
+        if (status.EtcdWarning is { } warning)
+        {
+            warnings.Add(StatusKinds.EtcdUnsafe.Create(warning));
+        }
+
+        return warnings;
+    }
+
+    private static string NameOf(ClusterNodeStatus node) => node.Id.Length > 0 ? node.Id : node.Addr;
+
+    private static StatusFinding DescribeOutsider(string node) =>
+        StatusKinds
+            .NodeNotMember.Create(
+                $"Node {node} is not a member. If it does not rejoin within a minute, run 'bleepstore cluster add' on a member."
+            )
+            .On(node);
+
+    // A node of release 0.4.0 reports each failing check as its name, a colon and a text. The names are part of the peer protocol.
+    private static StatusFinding DescribeCheck(string check)
+    {
+        var kinds = StatusKinds.All.Where(kind => kind.Check == check.Split(':')[0]).ToList();
+        var blocks = kinds.Count == 0 || kinds.Exists(kind => kind.BlocksRestart);
+        return StatusKinds.OlderReleaseProblem.Create(check) with { BlocksRestart = blocks };
+    }
 
     // An interrupted removal leaves a member that looks healthy but adds no redundancy.
-    private static IEnumerable<string> FindDrainWarnings(ClusterStatus status, PoolStatus? pool) =>
+    private static IEnumerable<StatusFinding> FindDrainWarnings(ClusterStatus status, PoolStatus? pool) =>
         (pool?.Disks ?? [])
             .GroupBy(disk => disk.Status.Node, StringComparer.Ordinal)
             .Where(disks =>
@@ -80,8 +125,13 @@ internal static class ClusterAssessment
                 && disks.All(disk => disk.State is DiskState.Draining or DiskState.Drained)
             )
             .Select(disks =>
-                $"Node {disks.Key} receives no object data, because all its disks are draining or drained. "
-                + $"Run 'bleepstore cluster remove {disks.Key}', or keep it with 'bleepstore disk drain DISK --cancel'."
+                StatusKinds
+                    .NodeDrained.Create(
+                        $"Node {disks.Key} receives no object data, because all its disks are draining or drained. "
+                            + $"Run 'bleepstore cluster remove {disks.Key}', or keep it with 'bleepstore disk drain DISK --cancel'.",
+                        disks.Key
+                    )
+                    .On(disks.Key)
             );
 
     private static string FounderWarning(string node) =>
@@ -102,28 +152,35 @@ internal static class ClusterAssessment
     private static bool IsDispensable(PoolStatus? pool, ClusterNodeStatus node) =>
         pool is null || node.State == "expected" || pool.Nodes.GetValueOrDefault(node.Id).IsDispensable;
 
-    private static IEnumerable<string> FindProblems(ClusterStatus status, ClusterNodeStatus node, bool hasPoolProblems)
-    {
-        var problem = node switch
+    private static StatusFinding? FindProblem(ClusterStatus status, ClusterNodeStatus node) =>
+        node switch
         {
-            { State: "expected" } => $"Node {node.Addr} was added but has not started.",
-            { State: "unreachable" } => $"Node {node.Id} is unreachable.",
-            { State: "learner" } => $"Node {node.Id} is copying metadata and does not count toward the quorum yet.",
-            { Health: null } =>
-                $"Node {node.Id} did not report its health. It is starting, unresponsive or running an older release.",
+            { State: "expected" } => StatusKinds.NodeUnreachable.Create(
+                $"Node {node.Addr} was added but has not started."
+            ),
+            { State: "unreachable" } => StatusKinds.NodeUnreachable.Create($"Node {node.Id} is unreachable."),
+            { State: "learner" } => StatusKinds.NodeNotReady.Create(
+                $"Node {node.Id} is copying metadata and does not count toward the quorum yet."
+            ),
+            { Health: null } => StatusKinds.NodeUnreachable.Create(
+                $"Node {node.Id} did not report its health. It is starting, unresponsive or running an older release."
+            ),
             { Health.Problems.IsEmpty: false } => null,
-            { Health: { IsReady: false } or { MetadataLag: null } } => $"Node {node.Id} is not ready.",
-            _ => MayLackReplicas(status, node)
-                ? $"Node {node.Id} has not confirmed that it has all its replicas."
-                : null,
+            { Health: { IsReady: false } or { MetadataLag: null } } => StatusKinds.NodeNotReady.Create(
+                $"Node {node.Id} is not ready."
+            ),
+            _ when MayLackReplicas(status, node) => StatusKinds.RedundancyUnverified.Create(
+                $"Node {node.Id} has not confirmed that it has all its replicas."
+            ),
+            _ => null,
         };
-        var failedChecks = (node.Health?.Problems ?? [])
-            .Where(check =>
+
+    private static string[] ListFailedChecks(ClusterNodeStatus node, bool hasPoolProblems) =>
+        [
+            .. (node.Health?.Problems ?? []).Where(check =>
                 !hasPoolProblems || !Array.Exists(PoolChecks, name => check.StartsWith(name, StringComparison.Ordinal))
-            )
-            .Select(check => $"Node {node.Id}: {check}");
-        return problem is null ? failedChecks : failedChecks.Prepend(problem);
-    }
+            ),
+        ];
 
     // A node that lacks some of its replicas may need to copy them from the node being stopped. Stopping a node is therefore safe only if
     // every other node has all of its replicas, even in a large cluster.

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 
 namespace BleepStore.Cluster;
 
@@ -24,6 +25,11 @@ public sealed record ClusterNodeHealth
 
     /// <summary>A description of each failing health check.</summary>
     public required ImmutableArray<string> Problems { get; init; }
+
+    /// <summary>The node's own findings. Null from a node of release 0.4.0 or earlier.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal ServerReport? Report { get; init; }
 }
 
 /// <summary>

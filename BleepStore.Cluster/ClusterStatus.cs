@@ -65,6 +65,9 @@ public sealed record ClusterStatus(
     /// <summary>Configuration risks that do not affect the cluster's current health.</summary>
     public ImmutableArray<string> Warnings { get; init; } = [];
 
+    /// <summary>The findings about the membership and the quorum. The nodes' reports and the pool's status have the others.</summary>
+    internal ImmutableArray<StatusFinding> Findings { get; init; } = [];
+
     /// <summary>The entry of <see cref="Warnings"/> about etcd versions with a known fault, or null.</summary>
     internal string? EtcdWarning { get; init; }
 

@@ -1,3 +1,4 @@
+using BleepStore.Common;
 using BleepStore.Events.Delivery;
 using BleepStore.Maintenance.AccessLogs;
 using BleepStore.Maintenance.Background;
@@ -10,7 +11,6 @@ using BleepStore.Metadata;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Pipeline;
-using BleepStore.ServiceDefaults;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace BleepStore.Maintenance;

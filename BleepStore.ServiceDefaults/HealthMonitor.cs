@@ -25,11 +25,15 @@ public sealed class HealthMonitor(
     private readonly Lock _lock = new();
     private HealthCheckRunner[]? _runners;
     private Task<HealthReport>? _current;
+    private volatile HealthReport? _latest;
     private long _finishedAt;
 
     /// <summary>The result for a dependency that is not in use. The report omits checks that return it.</summary>
     public static HealthCheckResult NotConfigured { get; } =
         HealthCheckResult.Healthy(data: new Dictionary<string, object> { [nameof(NotConfigured)] = true });
+
+    /// <summary>The result of the last run, however old, or null before the first one.</summary>
+    internal HealthReport? Latest => _latest;
 
     /// <summary>Returns a report that is at most one second old, with its entries in registration order.</summary>
     public Task<HealthReport> CheckAsync(CancellationToken cancellationToken)
@@ -63,7 +67,7 @@ public sealed class HealthMonitor(
         ];
         var entries = await Task.WhenAll(_runners.Select(runner => runner.CheckAsync()));
         _finishedAt = time.GetTimestamp();
-        return new HealthReport(
+        return _latest = new HealthReport(
             new OrderedDictionary<string, HealthReportEntry>(
                 entries.Where(entry => !entry.Value.Data.ContainsKey(nameof(NotConfigured)))
             ),

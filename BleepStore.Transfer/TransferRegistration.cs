@@ -4,7 +4,6 @@ using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Rules.Clones;
 using BleepStore.S3.Rules.Replication;
-using BleepStore.ServiceDefaults;
 using BleepStore.Storage;
 using BleepStore.Storage.Tiers;
 using BleepStore.Transfer.Backups;

@@ -2,6 +2,7 @@ using BleepStore.Admin.Observability.Health;
 using BleepStore.Admin.Observability.Metrics;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Monitoring;
+using BleepStore.Common;
 using BleepStore.ServiceDefaults;
 
 namespace BleepStore.Admin.Clustering;

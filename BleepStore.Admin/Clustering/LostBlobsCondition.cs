@@ -1,4 +1,4 @@
-using BleepStore.ServiceDefaults;
+using BleepStore.Common;
 using BleepStore.Storage.Pool;
 
 namespace BleepStore.Admin.Clustering;
@@ -11,9 +11,11 @@ internal sealed class LostBlobsCondition(PoolObjectStorage pool) : IHealthCondit
 {
     public string Name => "lost_blobs";
 
+    // The pool's status has the finding, which concerns the whole store.
+    public IEnumerable<StatusFinding> ListFindings() => [];
+
     public string? FindProblem() =>
         pool.Status.Lost.Blobs is > 0 and var count
-            ? $"{count} blobs have too few intact shards to be restored. "
-                + "Check that all storage disks are mounted, then run 'bleepstore check' to list the affected objects."
+            ? $"{count} blobs have too few intact shards to be restored. Run 'bleepstore status' for details."
             : null;
 }

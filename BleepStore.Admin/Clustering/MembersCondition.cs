@@ -1,5 +1,5 @@
 using BleepStore.Cluster.Monitoring;
-using BleepStore.ServiceDefaults;
+using BleepStore.Common;
 
 namespace BleepStore.Admin.Clustering;
 
@@ -10,8 +10,11 @@ internal sealed class MembersCondition(ClusterMonitor monitor) : IHealthConditio
 
     public string Name => Key;
 
+    // The cluster status has a finding for each of these nodes.
+    public IEnumerable<StatusFinding> ListFindings() => [];
+
     public string? FindProblem() =>
         monitor.Latest is { } status && status.Nodes.Count(node => !node.IsReachable) is > 0 and var count
-            ? $"{count} of {status.Nodes.Length} nodes are unavailable. Run 'bleepstore cluster status' for details."
+            ? $"{count} of {status.Nodes.Length} nodes are unavailable. Run 'bleepstore status' for details."
             : null;
 }

@@ -1,3 +1,4 @@
+using BleepStore.Admin.Observability.Health;
 using BleepStore.Cluster;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Maintenance.Presence;
@@ -15,6 +16,7 @@ internal sealed class NodeHealthReporter(
     HealthMonitor health,
     IntegrityChecks integrity,
     DrainState drain,
+    ServerFindings findings,
     RestartMonitor? restart = null
 ) : IHostedService
 {
@@ -55,6 +57,7 @@ internal sealed class NodeHealthReporter(
             MetadataLag = await lag,
             FreeBytes = freeBytes,
             CanRejoin = node.CanRejoin,
+            Report = findings.Summarize(report),
             Replicas = replicas is null
                 ? null
                 : replicas.Describe() with

@@ -1,3 +1,5 @@
+using BleepStore.Admin.Observability.Health;
+using BleepStore.Common;
 using BleepStore.Maintenance.Presence;
 using BleepStore.Metadata.Records;
 using BleepStore.Storage.Pool;
@@ -25,12 +27,14 @@ internal sealed class PeerReachCheck(Heartbeat heartbeat, PoolObjectStorage pool
     ) =>
         Task.FromResult(
             heartbeat.UnsharedImpairments is not Impairments.None and var unshared
-                ? HealthCheckResult.Unhealthy(
-                    $"This node cannot {(unshared.HasFlag(Impairments.Writes) ? "store objects" : "read all objects")}, but other nodes can. "
-                        + "Check its connections to their peer ports."
-                )
+                ? StatusKinds
+                    .PeersUnreachable.Create($"This node cannot {Describe(unshared)}, but other nodes can.")
+                    .ToResult()
                 : HealthCheckResult.Healthy()
         );
+
+    private static string Describe(Impairments impairments) =>
+        impairments.HasFlag(Impairments.Writes) ? "store objects" : "read all objects";
 
     private Impairments FindImpairments()
     {

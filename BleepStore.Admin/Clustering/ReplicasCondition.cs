@@ -1,5 +1,5 @@
 using BleepStore.Cluster.Disks;
-using BleepStore.ServiceDefaults;
+using BleepStore.Common;
 
 namespace BleepStore.Admin.Clustering;
 
@@ -8,13 +8,19 @@ internal sealed class ReplicasCondition(NodeReplicas replicas) : IHealthConditio
 {
     public string Name => "replicas";
 
-    public string? FindProblem() =>
+    public IEnumerable<StatusFinding> ListFindings() =>
         replicas.Describe() switch
         {
-            { IsRepairing: false } => null,
+            { IsRepairing: false } => [],
             { Missing: 0, Corrupt: 0 } =>
-                "The search for missing shards has not finished. Keep the other nodes running.",
+            [
+                StatusKinds.RedundancyUnverified.Create("The search for missing shards has not finished."),
+            ],
             var state =>
-                $"{state.Missing} missing and {state.Corrupt} corrupt shards await repair. Keep the other nodes running.",
+            [
+                StatusKinds.RedundancyReduced.Create(
+                    $"{state.Missing} missing and {state.Corrupt} corrupt shards await repair."
+                ),
+            ],
         };
 }

@@ -1,9 +1,9 @@
 using BleepStore.Admin.Observability.Metrics;
+using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Pool;
 using BleepStore.Maintenance.Snapshots;
 using BleepStore.Provisioning.Store;
-using BleepStore.ServiceDefaults;
 
 namespace BleepStore.Admin.Disks;
 

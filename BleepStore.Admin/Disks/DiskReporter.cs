@@ -1,5 +1,7 @@
+using BleepStore.Admin.Observability.Health;
 using BleepStore.Admin.Observability.Metrics;
 using BleepStore.Cluster.Monitoring;
+using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
 using BleepStore.Configuration.Values;
@@ -7,7 +9,6 @@ using BleepStore.Maintenance.Snapshots;
 using BleepStore.Metadata;
 using BleepStore.Provisioning.Store;
 using BleepStore.S3.Content.Writing;
-using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Layout;
 using BleepStore.Storage.Pool.Repair;
@@ -23,6 +24,8 @@ internal sealed class DiskReporter(
     ClusterMonitor? cluster = null
 )
 {
+    private static readonly StatusFinding Unconfirmed = StatusKinds.RedundancyUnverified.Create(PoolStatus.Unconfirmed);
+
     public static string NameOf(DiskState state) => state.ToString().ToLowerInvariant();
 
     /// <summary>Tests the disks and compares their shards with the metadata, and then describes them. The duration grows with the store.</summary>
@@ -35,20 +38,29 @@ internal sealed class DiskReporter(
 
     public async ValueTask<DisksView> ReadAsync(CancellationToken cancellationToken)
     {
-        var problems = await FindMetadataProblemAsync(cancellationToken) is { } unhealthy
-            ? new List<string> { unhealthy }
+        List<StatusFinding> findings = await FindMetadataProblemAsync(cancellationToken) is { } unhealthy
+            ? [StatusKinds.MetadataUnavailable.Create(unhealthy)]
             : [];
         if (store.Pool is not { } pool)
         {
             var only = await DescribeStorageAsync(cancellationToken);
+            string[] problems = [.. findings.Select(finding => finding.Message).Append(only.Problem).OfType<string>()];
+            if (only.Problem is { } cause)
+            {
+                findings.Add(StatusKinds.StorageUnavailable.Create(CheckFindings.DescribeFailure("storage", cause)));
+            }
+
             return new DisksView(
                 Code: null,
                 [only],
                 DescribeRedundancy(status: null),
                 Repair: null,
                 MetadataSnapshot: null,
-                [.. problems.Append(only.Problem).OfType<string>()]
-            );
+                problems
+            )
+            {
+                Findings = [.. findings],
+            };
         }
 
         var rebalancing = default(RebalanceStatus);
@@ -72,25 +84,29 @@ internal sealed class DiskReporter(
         {
             // Report the last known state of the disks. Operators need it most when the metadata is failing too.
             status = pool.Status with { IsChecking = true };
-            problems.Add($"The counts may be outdated, because the metadata is unavailable: {e.Message}");
+            findings.Add(
+                StatusKinds.StatusIncomplete.Create(
+                    $"The counts may be outdated, because the metadata is unavailable: {e.Message}"
+                )
+            );
         }
 
         var notes = store.Protection is { } protection
             ? await MetadataReport.ListNotesAsync(protection, options, cancellationToken)
             : [];
 
-        // Skip unusable directories that the pool already reports as offline disks, so that none is listed twice.
-        var unusable = (store.Disks?.Unusable ?? [])
-            .Where(directory =>
-                !status.Disks.Any(disk => (disk.Status.Node, disk.Status.Path) == (directory.Node, directory.Path))
-            )
-            .ToList();
+        var unusable = DisksCondition.ListUnusable(status, store.Disks);
         DiskView[] disks =
         [
             .. status.Disks.Select(Describe),
             .. unusable.Select(directory => Describe(id: null, "unusable", directory, isSafeToRemove: false)),
         ];
         var isCounting = status.IsSurveying || status.IsChecking;
+        findings.AddRange(isCounting && status.Findings.IsEmpty ? [Unconfirmed] : status.Findings);
+        findings.AddRange(obstacles.Select(obstacle => StatusKinds.RepairBlocked.Create(obstacle)));
+        findings.AddRange(unusable.Select(directory => DisksCondition.DescribeUnusable(pool, directory)));
+        findings.AddRange(snapshots?.ListFindings() ?? []);
+        findings.AddRange(status.Unreadable.Blobs > 0 ? AdviseIfRestored() : []);
         return new DisksView(
             status.Code.ToString(),
             [
@@ -112,18 +128,10 @@ internal sealed class DiskReporter(
                 Stranded = status.Stranded,
             },
             MetadataReport.DescribeSnapshot(snapshots),
-            [
-                .. problems,
-                .. isCounting && status.Problems.IsEmpty ? [PoolStatus.Unconfirmed] : status.Problems,
-                .. obstacles,
-                .. unusable.Select(directory =>
-                    $"{directory.Path} is not used: {directory.Problem}{AdviseIfDrained(pool, directory)}"
-                ),
-                .. snapshots?.ListProblems() ?? [],
-                .. status.Unreadable.Blobs > 0 ? AdviseIfRestored() : [],
-            ]
+            [.. findings.Select(finding => finding.Message)]
         )
         {
+            Findings = [.. findings],
             MetadataLog = MetadataReport.DescribeLog(store.Protection),
             MetadataNotes = notes,
             ShardsCheckedAt = pool.Inventory.SearchedAt,
@@ -176,14 +184,6 @@ internal sealed class DiskReporter(
         }
     }
 
-    private static string AdviseIfDrained(PoolObjectStorage pool, DiskStatus directory) =>
-        pool.Context.Layout.Map.Disks.Any(entry =>
-            entry is { State: DiskState.Drained, IsGone: false }
-            && (entry.Node, entry.Path) == (directory.Node, directory.Path)
-        )
-            ? " The disk at this path was drained. If you have removed its drive, remove the path from storage.disks or the server's arguments."
-            : "";
-
     private static DiskView Describe(string? id, string state, DiskStatus status, bool isSafeToRemove)
     {
         var node = status.Node.Length == 0 ? null : status.Node;
@@ -222,14 +222,14 @@ internal sealed class DiskReporter(
         CancellationToken cancellationToken
     )
     {
-        var problems = new List<string>();
+        var problems = new List<StatusFinding>();
         if (store is { Pool: { } pool, Disks: { } disks })
         {
             try
             {
                 problems.AddRange(
                     (await disks.RefreshAsync(testsWrites: true, cancellationToken)).Select(path =>
-                        $"{path} does not respond."
+                        StatusKinds.DiskUnusable.Create($"{path} does not respond.")
                     )
                 );
                 if (problems.Count == 0)
@@ -244,28 +244,35 @@ internal sealed class DiskReporter(
             }
             catch (IOException e)
             {
-                problems.Add($"The shards could not be checked: {e.Message}");
+                problems.Add(StatusKinds.StatusIncomplete.Create($"The shards could not be checked: {e.Message}"));
             }
         }
 
         var view = await ReadAsync(cancellationToken);
-        return problems.Count == 0
-            ? view
-            : view with
-            {
-                Problems = [.. problems, .. view.Problems.Union([PoolStatus.Unconfirmed], StringComparer.Ordinal)],
-                Repair = view.Repair! with { IsCounting = true },
-            };
+        if (problems.Count == 0)
+        {
+            return view;
+        }
+
+        problems.AddRange(view.Findings.UnionBy([Unconfirmed], finding => finding.Message, StringComparer.Ordinal));
+        return view with
+        {
+            Findings = [.. problems],
+            Problems = [.. problems.Select(finding => finding.Message)],
+            Repair = view.Repair! with { IsCounting = true },
+        };
     }
 
     // A claim ends the mismatch, so an external database may be an older copy in any case.
-    private string[] AdviseIfRestored() =>
+    private StatusFinding[] AdviseIfRestored() =>
         store.Ownership.Mismatch is null && (options.Metadata.IsOnDisk || options.Cluster is { UsesDatabase: false })
             ? []
             :
             [
-                "If the metadata was restored from an older copy, the server searches all listed disks for the shards. Add a disk that is not listed with "
-                    + $"'bleepstore disk add PATH'{(options.Cluster is null ? "" : ", and a node with 'bleepstore cluster add ADDRESS'")}.",
+                StatusKinds.BlobsUnreadable.Create(
+                    "If the metadata was restored from an older copy, the server searches all listed disks for the shards. Add a disk that is not listed with "
+                        + $"'bleepstore disk add PATH'{(options.Cluster is null ? "" : ", and a node with 'bleepstore cluster add ADDRESS'")}."
+                ),
             ];
 
     private DiskView Describe(DiskReport disk) =>
@@ -312,7 +319,7 @@ internal sealed class DiskReporter(
         }
         catch (Exception e) when (e is IOException or MetadataFormatException)
         {
-            return $"The metadata failed its health check: {e.Message}";
+            return CheckFindings.DescribeFailure("metadata", e.Message);
         }
     }
 

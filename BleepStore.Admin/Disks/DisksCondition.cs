@@ -1,4 +1,4 @@
-using BleepStore.ServiceDefaults;
+using BleepStore.Common;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Status;
@@ -13,14 +13,37 @@ internal sealed class DisksCondition(PoolObjectStorage pool, LocalDiskSet? local
 {
     public string Name => "disks";
 
+    /// <summary>Lists this server's unusable directories. The pool's other findings concern the whole store.</summary>
+    public IEnumerable<StatusFinding> ListFindings() =>
+        ListUnusable(pool.Status, local).Select(directory => DescribeUnusable(pool, directory));
+
+    /// <summary>Skips the directories that the pool already reports as offline disks, so that none is listed twice.</summary>
+    public static List<DiskStatus> ListUnusable(PoolStatus status, LocalDiskSet? local) =>
+        [
+            .. (local?.Unusable ?? []).Where(directory =>
+                !status.Disks.Any(disk => (disk.Status.Node, disk.Status.Path) == (directory.Node, directory.Path))
+            ),
+        ];
+
+    public static StatusFinding DescribeUnusable(PoolObjectStorage pool, DiskStatus directory)
+    {
+        var wasDrained = pool.Context.Layout.Map.Disks.Any(entry =>
+            entry is { State: DiskState.Drained, IsGone: false }
+            && (entry.Node, entry.Path) == (directory.Node, directory.Path)
+        );
+        var advice = wasDrained
+            ? " The disk at this path was drained. If you have removed its drive, remove the path from storage.disks or the server's arguments."
+            : "";
+        return StatusKinds
+            .DiskUnusable.Create($"{directory.Path} is not used: {directory.Problem}{advice}")
+            .On(directory.Node);
+    }
+
     public string? FindProblem()
     {
         var status = pool.Status;
         var members = status.Disks.Where(disk => disk.State is DiskState.Active or DiskState.Failed).ToList();
-        var unusable = local?.Unusable.Count(directory =>
-            !status.Disks.Any(disk => (disk.Status.Node, disk.Status.Path) == (directory.Node, directory.Path))
-        )
-            ?? 0;
+        var unusable = ListUnusable(status, local).Count;
         (long Count, string Noun)[] counts =
         [
             (members.Count(disk => !disk.Status.IsOnline), "offline disk"),
@@ -35,8 +58,8 @@ internal sealed class DisksCondition(PoolObjectStorage pool, LocalDiskSet? local
             ", ",
             counts.Where(entry => entry.Count > 0).Select(entry => RedundancyText.Count(entry.Count, entry.Noun))
         );
-        return status.Problems.IsEmpty && unusable == 0
+        return status.Findings.IsEmpty && unusable == 0
             ? null
-            : $"The disk pool is degraded{(found.Length > 0 ? $": {found}" : "")}. Run 'bleepstore disk list' for details.";
+            : $"The disk pool is degraded{(found.Length > 0 ? $": {found}" : "")}. Run 'bleepstore status' for details.";
     }
 }

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using BleepStore.Common;
 using BleepStore.Storage.Pool.Layout;
 using BleepStore.Storage.Pool.Repair;
 using BleepStore.Storage.Pool.Status;
@@ -18,6 +19,10 @@ internal sealed record DisksView(
     string[] Problems
 )
 {
+    /// <summary>The <see cref="Problems"/> with their actions. Only <c>/admin/overview</c> sends them, in its own list.</summary>
+    [JsonIgnore]
+    public StatusFinding[] Findings { get; init; } = [];
+
     /// <summary>When this node last began a complete comparison of its disks with the metadata. Null if it has no pool or has not finished one.</summary>
     public DateTimeOffset? ShardsCheckedAt { get; init; }
 

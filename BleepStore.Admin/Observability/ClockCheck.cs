@@ -1,4 +1,6 @@
 using System.Globalization;
+using BleepStore.Admin.Observability.Health;
+using BleepStore.Common;
 using BleepStore.Metadata;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
@@ -23,15 +25,17 @@ internal sealed class ClockCheck(IMetadataStore metadata, TimeProvider time) : I
         {
             var now = time.GetUtcNow();
             var (earliest, latest) = await metadata.CheckTimeAsync(now, limit.Token);
-            return earliest == latest
-                ? HealthCheckResult.Healthy()
-                : HealthCheckResult.Degraded(
-                    string.Create(
-                        CultureInfo.InvariantCulture,
-                        $"This server's clock is {(latest - earliest).TotalSeconds:0} seconds {(now == latest ? "ahead of" : "behind")} "
-                            + $"the database or cluster. Synchronize all clocks with NTP."
-                    )
-                );
+            if (earliest == latest)
+            {
+                return HealthCheckResult.Healthy();
+            }
+
+            var direction = now == latest ? "ahead of" : "behind";
+            var message = string.Create(
+                CultureInfo.InvariantCulture,
+                $"This server's clock is {(latest - earliest).TotalSeconds:0} seconds {direction} the database or cluster."
+            );
+            return StatusKinds.ClockSkewed.Create(message).ToResult();
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {

@@ -108,7 +108,12 @@ internal static class ObservabilityServiceCollectionExtensions
                     foreach (var condition in conditions)
                     {
                         options.Registrations.Add(
-                            new(condition.Name, condition, HealthStatus.Degraded, [HealthMonitor.PassiveTag])
+                            new(
+                                condition.Name,
+                                new ConditionCheck(condition),
+                                HealthStatus.Degraded,
+                                [HealthMonitor.PassiveTag]
+                            )
                         );
                     }
                 }

@@ -23,6 +23,7 @@ internal static class AdminRegistration
         services.AddSingleton<IAdminRoutes, ServerRoutes>();
         services.AddSingleton<InvalidPolicyWarnings>();
         services.AddHostedService(provider => provider.GetRequiredService<InvalidPolicyWarnings>());
+        services.AddSingleton<OverviewReader>();
         services.AddSingleton<IAdminRoutes, OverviewRoutes>();
         services.AddSingleton<IAdminRoutes, JobRoutes>();
         services.AddSingleton<IAdminRoutes, RestartRoutes>();
@@ -67,10 +68,20 @@ internal static class AdminRegistration
             services.AddSingleton<IAdminRoutes, MetricsRoutes>();
             services.AddSingleton<ReplicationGauges>();
             services.AddSingleton<TierGauges>();
+            services.AddSingleton<IGaugeSet>(CreateFindingGauges);
             services.AddSingleton<MetricsHistory>();
             services.AddHostedService(provider => provider.GetRequiredService<MetricsHistory>());
         }
 
         return services;
     }
+
+    private static FindingGauges CreateFindingGauges(IServiceProvider provider) =>
+        new(
+            async token =>
+                (await provider.GetRequiredService<OverviewReader>().ReadAsync(verifies: false, token)).Findings ?? [],
+            provider.GetRequiredService<StoreInstruments>(),
+            provider.GetRequiredService<TimeProvider>(),
+            provider.GetRequiredService<ILogger<FindingGauges>>()
+        );
 }

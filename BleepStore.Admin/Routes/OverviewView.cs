@@ -1,7 +1,9 @@
 using System.Text.Json.Serialization;
 using BleepStore.Admin.Disks;
 using BleepStore.Admin.Observability;
+using BleepStore.Admin.Status;
 using BleepStore.Cluster;
+using BleepStore.Common;
 using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.Transfer.Replication;
 
@@ -9,7 +11,8 @@ namespace BleepStore.Admin.Routes;
 
 /// <summary>The response of <c>/admin/overview</c>, which <c>bleepstore status</c> and the console show. A part that could not be read is null.</summary>
 /// <param name="Health"><c>healthy</c> only if there are no <paramref name="Problems"/>; otherwise <c>degraded</c> or <c>unavailable</c>.</param>
-/// <param name="Warnings">Risks that do not affect the current health.</param>
+/// <param name="Problems">The <see cref="Findings"/> that are not warnings, as text.</param>
+/// <param name="Warnings">The other findings, as text.</param>
 /// <param name="Cluster">Also null outside a cluster.</param>
 /// <param name="Replication">Also null if no bucket has replication rules.</param>
 internal sealed record OverviewView(
@@ -27,6 +30,15 @@ internal sealed record OverviewView(
 )
 {
     public const string Healthy = "healthy";
+
+    /// <summary>Everything that needs attention on any server, worst first. Null from a server of version 0.4.0 or earlier.</summary>
+    public StatusFinding[]? Findings { get; init; }
+
+    /// <summary>The servers of the store, starting with the one that responded. Null from a server of version 0.4.0 or earlier.</summary>
+    public KnownServer[]? Servers { get; init; }
+
+    /// <summary>Null from a server of version 0.4.0 or earlier.</summary>
+    public RestartSafety? Restart { get; init; }
 
     /// <summary>The background jobs of the server that responded. Null from a server of version 0.2.</summary>
     public JobView[]? Jobs { get; init; }

@@ -1,5 +1,6 @@
 using BleepStore.Admin.Disks;
 using BleepStore.Cluster;
+using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
 
@@ -21,6 +22,16 @@ internal sealed record RedundancySummary(string Level, string Summary)
         var nodes = Math.Min(view.Redundancy.Survives?.Nodes ?? int.MaxValue, CountSpareNodes(cluster, options));
         return Describe(view, cluster, nodes, options) with { SpareNodes = cluster is null ? null : nodes };
     }
+
+    /// <summary>Returns null if the store has all the redundancy that it is configured for.</summary>
+    public StatusFinding? ToFinding() =>
+        Level switch
+        {
+            Unverified => StatusKinds.RedundancyUnverified.Create(Summary + "."),
+            "reduced" => StatusKinds.RedundancyReduced.Create(Summary + "."),
+            "unreadable" => StatusKinds.BlobsUnreadable.Create(Summary + "."),
+            _ => null,
+        };
 
     private static RedundancySummary Describe(
         DisksView view,

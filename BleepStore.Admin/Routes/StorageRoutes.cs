@@ -71,7 +71,7 @@ internal sealed class StorageRoutes(
         return AdminResponse.Ok(
             OwnershipView.Of(options, ownership, kept) with
             {
-                HeldBack = hold.FindNotice(),
+                HeldBack = hold.FindNotice()?.ToString(),
                 Tiers = store.Tiers.IsEmpty ? null : [.. store.Tiers.All.Select(TierOwnershipView.Of)],
             }
         );

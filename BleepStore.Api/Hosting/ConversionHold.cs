@@ -5,7 +5,6 @@ using BleepStore.Maintenance.Presence;
 using BleepStore.Provisioning.Store;
 using BleepStore.Provisioning.Store.Conversion;
 using BleepStore.S3.Requests;
-using BleepStore.ServiceDefaults;
 using BleepStore.Transfer;
 
 namespace BleepStore.Api.Hosting;
@@ -60,7 +59,10 @@ internal sealed partial class ConversionHold(
         services.AddHostedService(provider => provider.GetRequiredService<ConversionHold>());
     }
 
-    public string? FindProblem() => Released.IsCompleted ? null : ReadOnlyMode.HoldMessage;
+    public IEnumerable<StatusFinding> ListFindings() =>
+        Released.IsCompleted
+            ? []
+            : [StatusKinds.ConversionUnconfirmed.Create("Writes are paused until the conversion is confirmed.")];
 
     public override async Task StopAsync(CancellationToken cancellationToken)
     {

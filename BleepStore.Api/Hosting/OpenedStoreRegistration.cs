@@ -18,7 +18,6 @@ using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Requests;
-using BleepStore.ServiceDefaults;
 using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Tiers;
@@ -88,7 +87,7 @@ internal static class OpenedStoreRegistration
 
         AddSingleServerWatch(services, store);
         AddDeclarations(services, store, environment);
-        if (new MissingChecksumsCondition(store) is var checksums && checksums.FindProblem() is not null)
+        if (new MissingChecksumsCondition(store) is var checksums && checksums.ListFindings().Any())
         {
             services.AddSingleton<IHealthCondition>(checksums);
         }

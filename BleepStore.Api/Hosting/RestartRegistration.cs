@@ -1,10 +1,10 @@
 using BleepStore.Admin.Observability.Metrics;
+using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Provisioning.Restart;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Provisioning.Store;
 using BleepStore.Provisioning.Store.Declarations;
-using BleepStore.ServiceDefaults;
 
 namespace BleepStore.Api.Hosting;
 

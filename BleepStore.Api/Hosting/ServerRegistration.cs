@@ -7,6 +7,7 @@ using BleepStore.Admin.Observability;
 using BleepStore.Admin.Observability.Health;
 using BleepStore.Admin.Observability.Metrics;
 using BleepStore.Admin.Routes;
+using BleepStore.Admin.Status;
 using BleepStore.Api.Hosting.Http1;
 using BleepStore.Common;
 using BleepStore.Configuration;
@@ -58,6 +59,7 @@ internal static class ServerRegistration
         services.AddKeyServices(options.Encryption.ToSettings());
         services.AddRestartCheck(options, environment, store);
         services.AddWebConsole(LibrarySettings.ForConsole(options));
+        services.AddFindings(store);
         services.AddAdmin(hasMetrics: options.Observability.Metrics);
         services.AddObservability(LibrarySettings.ForObservability(options), provider =>
             () => provider.GetRequiredService<DrainState>().IsReady

@@ -49,7 +49,7 @@ internal static class ClaimText
         if (report is { HasUnverifiedReplicas: true, DryRun: false })
         {
             yield return "A replica can hold the only copies of writes made after this store was backed up or copied. Run 'bleepstore status' next. "
-                + "Its Replication line says NOT VERIFIED until each replica is confirmed, and reports what the verification has found.";
+                + "It warns until each replica is confirmed, and fails if the verification finds differences.";
         }
     }
 

@@ -2,33 +2,51 @@ using System.CommandLine;
 using System.Net;
 using System.Text.Json;
 using BleepStore.Admin.Routes;
+using BleepStore.Cli.Clustering;
 using BleepStore.Cli.Connection;
+using BleepStore.Cli.Disks;
 using BleepStore.Common;
+using BleepStore.Configuration.Values;
 using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Cli.Monitoring;
 
-/// <summary>The <c>status</c> command. It exits 0 only if the server reports no problem.</summary>
+/// <summary>The <c>status</c> command. It exits 0 only if every finding is a warning, or with <c>--wait</c>, once a server can safely stop.</summary>
 internal sealed class StatusCommand(CommandBuilder cli)
 {
-    private static readonly TimeSpan Timeout = 2 * OverviewRoutes.PartTimeout;
+    // A verification reads every disk and logs in to every service.
+    private const int PollsPerVerification = 15;
+
+    private static readonly TimeSpan Timeout = 4 * OverviewReader.PartTimeout;
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     private readonly Option<bool> _json = new("--json") { Description = "Print the result as JSON" };
     private readonly Option<bool> _jobs = new("--jobs")
     {
         Description = "Also list each background job with its last success and last error",
     };
+    private readonly Option<bool> _wait = new("--wait")
+    {
+        Description = "Wait until the server responds and it is safe to restart the next server, then exit with code 0",
+    };
+    private readonly Option<string?> _timeout = new("--timeout")
+    {
+        Description = "With --wait, exit with code 1 after this time, such as 10m (default: no limit)",
+        HelpName = "DURATION",
+    };
 
     public Command Create() =>
-        cli.CreateAdmin(
+        cli.CreateConnected(
             "status",
-            "Show the health, capacity, redundancy and backlogs. Exit with code 1 if there is a problem.",
-            [_json, _jobs],
+            "Show what needs attention on any server, and what to do. Exit with code 1 if there is a problem.",
+            [_json, _jobs, _wait, _timeout],
+            cli.AdminUrl,
             RunAsync
         );
 
-    private static async Task<(OverviewView View, string Json)> QueryAsync(
+    private static async Task<Response> QueryAsync(
         AdminClient client,
+        bool verifies,
         CancellationToken cancellationToken
     )
     {
@@ -36,9 +54,14 @@ internal sealed class StatusCommand(CommandBuilder cli)
         limit.CancelAfter(Timeout);
         try
         {
-            var json = await client.SendAsync("GET", OverviewRoutes.Path + "?verify=true", body: null, limit.Token);
+            var json = await client.SendAsync(
+                "GET",
+                OverviewRoutes.Path + (verifies ? "?verify=true" : ""),
+                body: null,
+                limit.Token
+            );
             return JsonSerializer.Deserialize(json, ClientJson.Default.OverviewView) is { Health: not null } view
-                ? (view, json)
+                ? new Response(Complete(view), json, client.Server)
                 : throw NoStatus(client);
         }
         catch (Exception e)
@@ -72,16 +95,70 @@ internal sealed class StatusCommand(CommandBuilder cli)
         }
     }
 
+    // A server of release 0.4.0 reports only texts, so any of its problems may make a restart unsafe.
+    private static OverviewView Complete(OverviewView view)
+    {
+        if (view.Findings is not null)
+        {
+            return view;
+        }
+
+        StatusFinding[] findings =
+        [
+            .. view.Problems.Select(problem => StatusKinds.OlderReleaseProblem.Create(problem)),
+            .. view.Warnings.Select(warning => StatusKinds.OlderReleaseWarning.Create(warning)),
+        ];
+        return view with { Findings = findings };
+    }
+
+    /// <summary>Returns the status if a server can safely stop, and otherwise the obstacles. Only a verified status counts as safe.</summary>
+    private async Task<(Response? Status, string[] Obstacles)> PollAsync(
+        ParseResult parsed,
+        bool verifies,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            // A server that has just started has a new runtime file.
+            var target = await cli.FindTargetAsync(parsed, cli.AdminUrl, TextWriter.Null, cancellationToken);
+            using var client = await target.ConnectAsync(TextWriter.Null, cancellationToken);
+            var status = await QueryAsync(client, verifies, cancellationToken);
+            if (ListObstacles(status.View) is [_, ..] obstacles)
+            {
+                return (null, obstacles);
+            }
+
+            return verifies ? (status, []) : await PollAsync(parsed, verifies: true, cancellationToken);
+        }
+        catch (CommandException e) when (MayPass(e))
+        {
+            return (null, [e.Message]);
+        }
+    }
+
+    private static string[] ListObstacles(OverviewView view) => view.Restart?.Obstacles ?? view.Problems;
+
+    // Wrong credentials and a wrong address do not end by themselves.
+    private static bool MayPass(CommandException error) =>
+        error.InnerException
+            is OperationCanceledException
+                or HttpRequestException { StatusCode: null or >= HttpStatusCode.InternalServerError };
+
     private static CommandException NoStatus(AdminClient client) =>
         new(
             ExitCodes.Failure,
             $"{client.Server} does not report a status. Check that it is the admin port, and that the server runs this release."
         );
 
-    private async Task<int> RunAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
+    private async Task<int> RunAsync(ParseResult parsed, ServerTarget target, CancellationToken cancellationToken)
     {
-        var (view, json) = await QueryAsync(client, cancellationToken);
-        await cli.PrintAsync(parsed.GetValue(_json) ? json : StatusScreen.Format(view, client.Server));
+        var waits = parsed.GetValue(_wait);
+        var timeout = ClusterStatusCommand.ParseTimeout(parsed.GetValue(_timeout), waits);
+        var (view, json, server) = waits
+            ? await WaitAsync(parsed, timeout, cancellationToken)
+            : await QueryOnceAsync(target, cancellationToken);
+        await cli.PrintAsync(parsed.GetValue(_json) ? json : StatusScreen.Format(view, server));
         if (parsed.GetValue(_jobs) && !parsed.GetValue(_json))
         {
             await cli.PrintAsync(
@@ -94,6 +171,56 @@ internal sealed class StatusCommand(CommandBuilder cli)
             );
         }
 
-        return view.Health == OverviewView.Healthy ? ExitCodes.Success : ExitCodes.Failure;
+        return waits || view.Health == OverviewView.Healthy ? ExitCodes.Success : ExitCodes.Failure;
     }
+
+    private async Task<Response> QueryOnceAsync(ServerTarget target, CancellationToken cancellationToken)
+    {
+        using var client = await target.ConnectAsync(cli.Errors, cancellationToken);
+        return await QueryAsync(client, verifies: true, cancellationToken);
+    }
+
+    private async Task<Response> WaitAsync(ParseResult parsed, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(timeout);
+        string[] reported = [];
+        try
+        {
+            for (var round = 0; ; round++)
+            {
+                var (status, obstacles) = await PollAsync(
+                    parsed,
+                    verifies: round % PollsPerVerification == 0,
+                    limit.Token
+                );
+                if (status is { } safe)
+                {
+                    return safe;
+                }
+
+                foreach (var obstacle in obstacles.Except(reported, StringComparer.Ordinal))
+                {
+                    await cli.Errors.WriteLineAsync($"bleepstore: waiting: {DiskTable.Escape(obstacle)}");
+                }
+
+                reported = obstacles;
+                await Task.Delay(PollInterval, limit.Token);
+            }
+        }
+        catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new CommandException(
+                ExitCodes.Failure,
+                $"It did not become safe to restart a server within {Durations.Format(timeout)}. {DiskTable.Escape(reported.FirstOrDefault() ?? "")}".TrimEnd(),
+                e
+            );
+        }
+        catch (OperationCanceledException e)
+        {
+            throw new CommandException(ExitCodes.Interrupted, "The wait was interrupted.", e);
+        }
+    }
+
+    private sealed record Response(OverviewView View, string Json, Uri Server);
 }

@@ -2,9 +2,12 @@ using System.Globalization;
 using BleepStore.Admin.Disks;
 using BleepStore.Admin.Observability;
 using BleepStore.Admin.Routes;
+using BleepStore.Admin.Status;
 using BleepStore.Cli.Disks;
 using BleepStore.Cluster;
+using BleepStore.Common;
 using BleepStore.Configuration.Values;
+using BleepStore.Provisioning.Restart;
 
 namespace BleepStore.Cli.Monitoring;
 
@@ -15,11 +18,11 @@ internal static class StatusScreen
     private const int TextWidth = 88;
     private const int BarWidth = 20;
     private const int MaxMessages = 6;
+    private const int MaxFindings = 10;
 
     public static string Format(OverviewView view, Uri server)
     {
         var about = view.Server;
-        var health = view.Health == OverviewView.Healthy ? "Healthy" : view.Health.ToUpperInvariant();
         var readOnly = about.ReadOnly ? ", read-only" : "";
         var nodes = view.Cluster is { } cluster ? Describe(cluster) : null;
         var disks = view.Disks is { Code: not null } pool ? Describe(pool) : [];
@@ -44,9 +47,6 @@ internal static class StatusScreen
         var lastScrub = about.LastScrub is { } scrub ? DiskTable.Time(scrub) : null;
         (string Label, IEnumerable<string?> Paragraphs)[] sections =
         [
-            ("Health", [health]),
-            ("Problems", Limit(view.Problems)),
-            ("Warnings", Limit(view.Warnings)),
             (
                 "Server",
                 [
@@ -54,7 +54,9 @@ internal static class StatusScreen
                     $"Storage: {about.Storage}, metadata: {about.Metadata}, region: {about.Region}{readOnly}",
                 ]
             ),
+            ("Servers", DescribeServers(view.Servers ?? [])),
             ("Nodes", [nodes]),
+            ("Restart", DescribeRestart(view)),
             ("Disks", disks),
             ("Stored", [stored]),
             ("Capacity", space),
@@ -69,15 +71,78 @@ internal static class StatusScreen
             ("Last backup", [lastBackup]),
             ("Last scrub", [lastScrub]),
         ];
-        return string.Join(
-            Environment.NewLine,
-            sections.SelectMany(section =>
-                section
-                    .Paragraphs.OfType<string>()
-                    .SelectMany(paragraph => Wrap(DiskTable.Escape(paragraph)))
-                    .Select((line, index) => (index == 0 ? section.Label : "").PadRight(LabelWidth) + line)
-            )
-        );
+        var findings = view.Findings ?? [];
+        string[] lines =
+        [
+            .. Label("Health", [DescribeHealth(view.Health, findings)]),
+            .. Label("Findings", DescribeFindings(findings, namesServers: view.Servers?.Length > 1)),
+            .. sections.SelectMany(section =>
+                Label(section.Label, section.Paragraphs.OfType<string>().SelectMany(Wrap))
+            ),
+        ];
+        return string.Join(Environment.NewLine, lines);
+    }
+
+    private static IEnumerable<string> Label(string label, IEnumerable<string> lines) =>
+        lines.Select((line, index) => (index == 0 ? label : "").PadRight(LabelWidth) + line);
+
+    private static string DescribeHealth(string health, StatusFinding[] findings)
+    {
+        if (health != OverviewView.Healthy)
+        {
+            return DiskTable.Escape(health.ToUpperInvariant());
+        }
+
+        return findings.Length == 0 ? "Healthy" : $"Healthy, with {Count(findings.Length, "warning")}";
+    }
+
+    private static IEnumerable<string> DescribeFindings(StatusFinding[] findings, bool namesServers)
+    {
+        foreach (var finding in findings.Take(MaxFindings))
+        {
+            var servers = namesServers && finding.Servers.Length > 0 ? $" on {string.Join(", ", finding.Servers)}" : "";
+            yield return DiskTable.Escape($"{finding.Severity.ToUpperInvariant()} {finding.Code}{servers}");
+            foreach (var line in Wrap(finding.Message))
+            {
+                yield return "  " + line.TrimStart();
+            }
+
+            // A wrapped command could not be pasted.
+            yield return DiskTable.Escape($"  Next: {finding.Action.Text}");
+        }
+
+        if (findings.Length > MaxFindings)
+        {
+            yield return $"... and {findings.Length - MaxFindings} more. Use --json to see all.";
+        }
+    }
+
+    private static string[] DescribeServers(KnownServer[] servers) =>
+        servers.Length < 2
+            ? []
+            : [string.Join(", ", servers.Select(server => $"{server.Name} ({server.Version ?? "state unknown"})"))];
+
+    private static string[] DescribeRestart(OverviewView view)
+    {
+        if (view is not { Restart: { } safety, Servers: { } servers })
+        {
+            return [];
+        }
+
+        var verdict = safety switch
+        {
+            { IsSafe: false } => "Not safe now",
+            { InterruptsService: true } => "Safe, but it can interrupt requests",
+            _ => "Safe, one server at a time",
+        };
+        var results = servers
+            .GroupBy(server => server.Restart, server => server.Name, StringComparer.Ordinal)
+            .Select(group =>
+                group.Key == RestartReport.Ok || servers.Length == 1
+                    ? group.Key
+                    : $"{group.Key} on {string.Join(", ", group)}"
+            );
+        return [$"{verdict}. Restart check: {string.Join("; ", results)}"];
     }
 
     private static string[] Limit(string[] messages) =>
@@ -168,7 +233,7 @@ internal static class StatusScreen
     private static IEnumerable<string> Wrap(string text)
     {
         var line = "";
-        foreach (var word in text.Split(' '))
+        foreach (var word in DiskTable.Escape(text).Split(' '))
         {
             if (line.Length > 0 && line.Length + 1 + word.Length > TextWidth)
             {
@@ -202,7 +267,9 @@ internal static class StatusScreen
             $"{DescribePending(replication)}, {Count(replication.Failed, "failure")}, "
                 + $"recovery point {recoveryPoint}"
                 + differing,
-            .. Limit([.. replication.Unverified.Select(message => $"NOT VERIFIED: {message}")]),
+            .. replication.Unverified.Length > 0
+                ? [$"NOT VERIFIED: {Count(replication.Unverified.Length, "destination")}"]
+                : Array.Empty<string>(),
         ];
     }
 

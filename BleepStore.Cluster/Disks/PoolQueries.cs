@@ -36,7 +36,11 @@ internal static class PoolQueries
             return status with
             {
                 Nodes = [],
-                Problems = status.Problems.Add("The state of the object data could not be read from the metadata."),
+                Findings = status.Findings.Add(
+                    StatusKinds.StatusIncomplete.Create(
+                        "The state of the object data could not be read from the metadata."
+                    )
+                ),
             };
         }
     }

@@ -1,7 +1,7 @@
+using BleepStore.Common;
 using BleepStore.Maintenance.Background;
 using BleepStore.Metadata;
 using BleepStore.S3.Content.Reading;
-using BleepStore.ServiceDefaults;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Tiers;
@@ -83,10 +83,10 @@ internal sealed partial class IntegrityChecks : IHealthCondition
     /// <summary>
     /// Returns a problem if corrupt or missing object data has been found. The problem clears after a complete scrub finds no such data.
     /// </summary>
-    public string? FindProblem() =>
+    public IEnumerable<StatusFinding> ListFindings() =>
         Errors > Interlocked.Read(ref _clearedErrors)
-            ? "Object data is corrupt or missing; the log names the objects. Restore or delete them, then run 'bleepstore check --deep' to clear this status."
-            : null;
+            ? [StatusKinds.ObjectDataCorrupt.Create("Object data is corrupt or missing.")]
+            : [];
 
     /// <summary>Starts a scrub. Returns null if one is already running.</summary>
     /// <param name="bytesPerSecond">The read rate limit, or 0 for unlimited.</param>
@@ -112,6 +112,7 @@ internal sealed partial class IntegrityChecks : IHealthCondition
                         IsSuspect = _corruption.Includes,
                         LeavesTiers = leavesTiers,
                     },
+                    readsTiers,
                     isScheduled,
                     run,
                     cancellationToken
@@ -122,11 +123,15 @@ internal sealed partial class IntegrityChecks : IHealthCondition
     public CheckRun? TryStartFsck(bool readsTiers = false) =>
         Fsck.TryStart(
             async (run, cancellationToken) =>
+            {
+                var owned = ListOwnedTiers(readsTiers);
                 await new Fsck(_metadata, _storage, _reader, _readers, _time).RunAsync(
                     new FsckSettings(_boot, Tiers: readsTiers ? _tiers : null),
                     run,
                     cancellationToken
-                )
+                );
+                await ConfirmTiersAsync(owned, run, cancellationToken);
+            }
         );
 
     /// <summary>Cancels running checks and waits for them to end.</summary>
@@ -138,6 +143,7 @@ internal sealed partial class IntegrityChecks : IHealthCondition
 
     private async Task ScrubAsync(
         ScrubSettings settings,
+        bool readsTiers,
         bool isScheduled,
         CheckRun run,
         CancellationToken cancellationToken
@@ -148,6 +154,7 @@ internal sealed partial class IntegrityChecks : IHealthCondition
             _errorsAtScrubStart = Errors;
         }
 
+        var owned = ListOwnedTiers(settings.After is null && readsTiers);
         try
         {
             await new Scrubber(_metadata, _reader, _readers, _time, _pool).RunAsync(
@@ -158,6 +165,7 @@ internal sealed partial class IntegrityChecks : IHealthCondition
             );
             Progress.Complete();
             Interlocked.Exchange(ref _clearedErrors, _errorsAtScrubStart);
+            await ConfirmTiersAsync(owned, run, cancellationToken);
         }
         catch (UnreadTierException e)
         {
@@ -173,6 +181,23 @@ internal sealed partial class IntegrityChecks : IHealthCondition
         finally
         {
             Progress.Save();
+        }
+    }
+
+    // A check says nothing about a tier that its previous owner could still change when the check began.
+    private string[] ListOwnedTiers(bool readsTiers) =>
+        [.. _tiers.All.Where(tier => readsTiers && tier.IsOwned && !tier.Guard.IsReadOnly).Select(tier => tier.Name)];
+
+    private async Task ConfirmTiersAsync(string[] tiers, CheckRun run, CancellationToken cancellationToken)
+    {
+        if (run.GetTotals().Damaged > 0)
+        {
+            return;
+        }
+
+        foreach (var tier in tiers)
+        {
+            await ClaimedTiers.ConfirmAsync(_metadata, tier, _time.GetUtcNow(), cancellationToken);
         }
     }
 

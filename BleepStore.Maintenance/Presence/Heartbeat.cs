@@ -6,7 +6,6 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Shared.Lanes;
-using BleepStore.ServiceDefaults;
 using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Maintenance.Presence;
@@ -89,12 +88,11 @@ internal sealed partial class Heartbeat(
     /// Reports a problem if recent heartbeats have failed. Each heartbeat writes to the database, so this check also detects a database
     /// that serves reads but rejects writes.
     /// </summary>
-    public string? FindProblem() =>
+    public IEnumerable<StatusFinding> ListFindings() =>
         Interlocked.Read(ref _reportedAt) is not 0 and var committedAt
         && time.GetElapsedTime(committedAt) > 3 * Interval
-            ? "The server cannot commit to the metadata database. Check that the database is reachable, is the primary, and is not read-only. "
-                + "A Raft cluster needs a quorum."
-            : null;
+            ? [StatusKinds.MetadataNotWritable.Create("The server cannot commit to the metadata database.")]
+            : [];
 
     /// <summary>Sends the next heartbeat without waiting for the interval.</summary>
     public void SendNow() => _sendNow.Set();

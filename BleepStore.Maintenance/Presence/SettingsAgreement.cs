@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
+using BleepStore.Common;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
-using BleepStore.ServiceDefaults;
 
 namespace BleepStore.Maintenance.Presence;
 
@@ -30,8 +30,11 @@ internal sealed partial class SettingsAgreement(
     private bool _sendsHashes;
     private volatile string? _problem;
     private volatile string? _warning;
+    private volatile StatusFinding? _finding;
 
     public string Name => CheckName;
+
+    public IEnumerable<StatusFinding> ListFindings() => _finding is { } finding ? [finding] : [];
 
     public string? FindProblem() => _problem;
 
@@ -74,6 +77,8 @@ internal sealed partial class SettingsAgreement(
             Log.Differs(logger, problem);
         }
 
+        var kind = isLasting ? StatusKinds.SettingsDiffer : StatusKinds.SettingsRollingOut;
+        _finding = text.Length > 0 ? kind.Create(text) : null;
         _problem = problem;
         _warning = text.Length > 0 && !isLasting ? $"{text} This is expected during a rollout." : null;
     }

@@ -4,7 +4,6 @@ using BleepStore.Maintenance.MetadataLogs;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.S3.Authentication.Signatures;
-using BleepStore.ServiceDefaults;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 
@@ -106,9 +105,12 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
 
     private bool HasTooFewCopies => Latest?.Copies.Disks.Count < _protection.Disks.Wanted;
 
+    public IEnumerable<StatusFinding> ListFindings() =>
+        ListProblems().Select(problem => StatusKinds.MetadataSnapshotFailing.Create(problem));
+
     public string? FindProblem() =>
         ListProblems().Any()
-            ? "The metadata snapshot or log is failing or has too few copies. Run 'bleepstore disk list' for details."
+            ? "The metadata snapshot or log is failing or has too few copies. Run 'bleepstore status' for details."
             : null;
 
     /// <summary>Returns sentences for operators. They may contain paths.</summary>

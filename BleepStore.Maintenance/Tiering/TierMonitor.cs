@@ -1,6 +1,5 @@
 using BleepStore.Common;
 using BleepStore.Maintenance.Presence;
-using BleepStore.ServiceDefaults;
 using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Maintenance.Tiering;
@@ -25,11 +24,27 @@ internal sealed partial class TierMonitor(
 
     public string Name => "tiers";
 
+    public IEnumerable<StatusFinding> ListFindings()
+    {
+        foreach (var tier in tiers.All)
+        {
+            if (tier is { Problem: { } problem, IsHeldBack: false })
+            {
+                yield return StatusKinds.TierUnavailable.Create($"Tier {tier.Name} is unavailable: {problem}");
+            }
+
+            if (!tier.Archived.IsEmpty)
+            {
+                yield return StatusKinds.TierArchived.Create($"The provider has archived blobs of tier {tier.Name}.");
+            }
+        }
+    }
+
     public string? FindProblem()
     {
         if (FindNames(tier => tier is { Problem: not null, IsHeldBack: false }) is { } unusable)
         {
-            return $"These tiers are unreachable or cannot be written: {unusable}. Run 'bleepstore storage status' for the cause.";
+            return $"These tiers are unreachable or cannot be written: {unusable}. Run 'bleepstore status' for the cause.";
         }
 
         return FindNames(tier => !tier.Archived.IsEmpty) is { } archived

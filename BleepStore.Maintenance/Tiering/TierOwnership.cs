@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Storage;
@@ -170,6 +171,11 @@ internal sealed class TierOwnership(
         if (connection.Ownership.Finding is null)
         {
             return await connection.Ownership.RenewAsync(cancellationToken);
+        }
+
+        if (await HoldsBlobsAsync(cancellationToken))
+        {
+            await ClaimedTiers.RecordAsync(metadata, tier.Name, time.GetUtcNow(), cancellationToken);
         }
 
         // Another copy of the metadata may reference blobs that these boots wrote.

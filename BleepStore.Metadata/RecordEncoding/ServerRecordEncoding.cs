@@ -42,6 +42,7 @@ internal static class ServerRecordEncoding
         }
 
         writer.OptionalText(43, record.TraceUrl);
+        writer.OptionalText(50, record.Report);
         return writer.Written;
     }
 
@@ -117,6 +118,9 @@ internal static class ServerRecordEncoding
                     break;
                 case 43:
                     record = record with { TraceUrl = reader.Text() };
+                    break;
+                case 50:
+                    record = record with { Report = reader.Text() };
                     break;
             }
         }

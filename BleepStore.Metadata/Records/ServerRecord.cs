@@ -73,6 +73,9 @@ public sealed record ServerRecord
     /// <summary>Where other servers can watch this one's requests. Empty until it listens. Null in a cluster, and for an earlier release.</summary>
     internal string? TraceUrl { get; init; }
 
+    /// <summary>A <see cref="ServerReport"/> as JSON. Null in a cluster, for a server without peers, and for an earlier release.</summary>
+    internal string? Report { get; init; }
+
     /// <summary>Identifies the server in a message.</summary>
     internal string DisplayName => Node is null ? $"server {Name} (process {ProcessId})" : $"node {Node}";
 }

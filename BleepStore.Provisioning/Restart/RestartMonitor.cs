@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using BleepStore.Common;
 using BleepStore.Metadata;
-using BleepStore.ServiceDefaults;
 
 namespace BleepStore.Provisioning.Restart;
 
@@ -36,6 +35,8 @@ internal sealed partial class RestartMonitor(RestartSubject server, JobRunner jo
 
     /// <summary>Null before the first check.</summary>
     public RestartReport? Report => _report;
+
+    public IEnumerable<StatusFinding> ListFindings() => _report is { } report ? RestartFindings.List(report) : [];
 
     public string? FindProblem() =>
         _report?.Failures is [var first, ..]

@@ -1,4 +1,3 @@
-using System.Globalization;
 using BleepStore.Configuration;
 using BleepStore.Metadata;
 using BleepStore.Provisioning.Startup;
@@ -223,12 +222,7 @@ internal sealed class RestartRehearsal(RestartSubject server)
         ];
         var expiring = expiries
             .Where(expiry => expiry.ExpiresAt - server.Options.Encryption.Vaults.Time.GetUtcNow() < WarningPeriod)
-            .Select(expiry =>
-                string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"The Vault credential in {expiry.Setting} expires at {expiry.ExpiresAt.UtcDateTime:yyyy-MM-dd HH:mm} UTC. Replace it."
-                )
-            );
+            .Select(expiry => expiry.ToWarning());
         var isComplete = _findings.Unverified.Count == 0 && !_trials.Exists(trial => trial.IsUnverified);
         var passed = isComplete ? RestartReport.Ok : RestartReport.Unverified;
         var result = _findings.Failures.Count > 0 ? RestartReport.Fails : passed;

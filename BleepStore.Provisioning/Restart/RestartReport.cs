@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using BleepStore.Configuration;
@@ -82,7 +83,17 @@ internal sealed record RestartFailure(string Step, string Message, bool Starts)
 
 /// <summary>The end of a Vault token or secret ID.</summary>
 /// <param name="Setting">The configuration key of its file.</param>
-internal sealed record CredentialExpiry(string Setting, DateTimeOffset ExpiresAt);
+internal sealed record CredentialExpiry(string Setting, DateTimeOffset ExpiresAt)
+{
+    public string Describe() =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"The Vault credential in {Setting} expires at {ExpiresAt.UtcDateTime:yyyy-MM-dd HH:mm} UTC."
+        );
+
+    /// <summary>Returns the entry of <see cref="RestartReport.Warnings"/> for a credential that expires soon.</summary>
+    public string ToWarning() => $"{Describe()} Replace it.";
+}
 
 /// <summary>The format in which cluster nodes exchange their reports.</summary>
 [JsonSourceGenerationOptions(

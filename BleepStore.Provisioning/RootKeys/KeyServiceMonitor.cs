@@ -6,7 +6,6 @@ using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.KeyServices;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Encryption;
-using BleepStore.ServiceDefaults;
 
 namespace BleepStore.Provisioning.RootKeys;
 
@@ -66,6 +65,14 @@ internal sealed partial class KeyServiceMonitor : BackgroundService, IHealthCond
     private bool IsWritable => !_readOnly.IsEnabled && _readOnly.Hold.IsCompleted;
 
     private bool AwaitsConversion => _rotation is not null && !_rootKey.IsProtected;
+
+    public IEnumerable<StatusFinding> ListFindings()
+    {
+        var failures = ListProblems().Select(problem => StatusKinds.KeyServiceFailing.Create(problem));
+        return AwaitsConversion && !_metadata.IsShared
+            ? failures.Append(StatusKinds.RootKeyUnprotected.Create("The root key is still a local key."))
+            : failures;
+    }
 
     // Several servers can convert their store only after a rolling restart, which waits for each of them to be healthy.
     public string? FindProblem()

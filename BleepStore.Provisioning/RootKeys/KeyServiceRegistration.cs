@@ -1,5 +1,5 @@
+using BleepStore.Common;
 using BleepStore.S3.Rules.Encryption;
-using BleepStore.ServiceDefaults;
 
 namespace BleepStore.Provisioning.RootKeys;
 

@@ -1,5 +1,5 @@
+using BleepStore.Common;
 using BleepStore.Metadata.Sqlite;
-using BleepStore.ServiceDefaults;
 
 namespace BleepStore.Provisioning.Store;
 
@@ -8,6 +8,9 @@ internal sealed class MissingChecksumsCondition(OpenedStore store) : IHealthCond
 {
     public string Name => "metadata_checksums";
 
-    public string? FindProblem() =>
-        (store.Metadata as SqliteMetadataStore)?.ChecksumProblem ?? store.Cluster?.Raft?.ChecksumProblem;
+    public IEnumerable<StatusFinding> ListFindings() =>
+        ((store.Metadata as SqliteMetadataStore)?.ChecksumProblem ?? store.Cluster?.Raft?.ChecksumProblem)
+            is { } problem
+            ? [StatusKinds.MetadataChecksumsMissing.Create(problem)]
+            : [];
 }

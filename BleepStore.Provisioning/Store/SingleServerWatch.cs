@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
+using BleepStore.Common;
 using BleepStore.Events.Delivery;
 using BleepStore.Metadata.Records;
-using BleepStore.ServiceDefaults;
 
 namespace BleepStore.Provisioning.Store;
 
@@ -25,10 +25,15 @@ internal sealed partial class SingleServerWatch(
 
     public string Name => "single_server";
 
-    public string? FindProblem() =>
+    public IEnumerable<StatusFinding> ListFindings() =>
         _other is null
-            ? null
-            : "Another server uses the metadata database, but cannot read this server's local storage. Stop one of the servers. The log names the other one.";
+            ? []
+            :
+            [
+                StatusKinds.SecondServer.Create(
+                    "Another server uses the metadata database, but cannot read this server's local storage."
+                ),
+            ];
 
     public Task StartAsync(CancellationToken cancellationToken)
     {

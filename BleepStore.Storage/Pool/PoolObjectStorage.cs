@@ -73,7 +73,7 @@ internal sealed class PoolObjectStorage : IObjectStorage
         Census.Status is var status && Admin.ConfigurationProblem is { } problem
             ? status with
             {
-                Problems = status.Problems.Add(problem),
+                Findings = status.Findings.Add(StatusKinds.CodeUnavailable.Create(problem)),
             }
             : status;
 

@@ -3,10 +3,8 @@ using BleepStore.Admin.Disks;
 using BleepStore.Admin.Routes;
 using BleepStore.Api.CommandLine;
 using BleepStore.Cli.Connection;
-using BleepStore.Cli.Monitoring;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sources;
-using BleepStore.ServiceDefaults;
 using BleepStore.Storage.Pool.Status;
 using BleepStore.Tests.Admin.Disks;
 using BleepStore.Tests.Cluster;
@@ -78,22 +76,13 @@ public sealed class StatusCommandTests
 
         var screen = await RunAsync(1, server.AdminEndpoint!);
 
-        screen.ShouldMatch(@"(?s)^Health +UNAVAILABLE.*\.\.\. and 16 more");
-        screen.Split('\n').Length.ShouldBeLessThan(24);
+        screen.ShouldMatch(
+            @"(?s)^Health +UNAVAILABLE\s+Findings +CRITICAL health_check_failed.*a\\u001B\[2K.+Health.*\.\.\. and 11 more"
+        );
+        screen.Split('\n').Length.ShouldBeLessThan(48);
         var view = JsonNode.Parse(await RunAsync(1, server.AdminEndpoint!, "--json"))!;
         view["problems"]!.AsArray().Count.ShouldBe(21);
-        view["problems"] = new JsonArray(
-            view["problems"]!
-                .AsArray()
-                .Single(problem => ((string)problem!).Contains("broken", StringComparison.Ordinal))!
-                .DeepClone()
-        );
-        StatusScreen
-            .Format(
-                System.Text.Json.JsonSerializer.Deserialize(view, ClientJson.Default.OverviewView)!,
-                server.AdminEndpoint!
-            )
-            .ShouldMatch(@"Problems .*a\\u001B\[2K.+Health");
+        view["findings"]!.AsArray().Count.ShouldBe(21);
     }
 
     [Fact]
@@ -227,6 +216,6 @@ public sealed class StatusCommandTests
     {
         public string Name => name;
 
-        public string? FindProblem() => name;
+        public IEnumerable<StatusFinding> ListFindings() => [StatusKinds.JobFailing.Create(name)];
     }
 }

@@ -66,7 +66,7 @@ public sealed class ClusterAssessmentTests
         var pool = new PoolStatus(new ErasureCode(1, 2), default, [])
         {
             UnderReplicated = new BlobTally(2, 100),
-            Problems = ["2 blobs have reduced redundancy."],
+            Findings = [StatusKinds.RedundancyReduced.Create("2 blobs have reduced redundancy.")],
         };
         var status = Assess(
             "ok ok ok",

@@ -1,4 +1,4 @@
-using BleepStore.ServiceDefaults;
+using BleepStore.Common;
 using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Transfer.Backups;
@@ -81,17 +81,36 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
                 : new State(Failures: state.Failures)
         );
 
-    public string? FindProblem() =>
-        FindProblem(_state is { LeaderSince: { } since } state ? state.LastSuccess ?? since : null);
+    public IEnumerable<StatusFinding> ListFindings() =>
+        Assess(_state is { LeaderSince: { } since } state ? state.LastSuccess ?? since : null);
 
     /// <summary>Also finds an overdue backup on a server that does not take the scheduled backups itself.</summary>
     /// <param name="lastSuccess">The time of the store's last backup, from <see cref="BackupHistory"/>.</param>
-    public string? FindProblem(DateTimeOffset? lastSuccess) =>
-        HasFailed
-            ? "The last backup failed or found corrupt data, or the backup target is unavailable. See the server log."
-        : options.IsScheduled && time.GetUtcNow() - (lastSuccess ?? _state.LeaderSince) > (2 * options.Interval) + Slack
-            ? "No backup has completed in more than two backup intervals (backup.interval). See GET /admin/backup."
-        : null;
+    public string? FindProblem(DateTimeOffset? lastSuccess) => Assess(lastSuccess).FirstOrDefault()?.ToString();
+
+    private StatusFinding[] Assess(DateTimeOffset? lastSuccess)
+    {
+        if (HasFailed)
+        {
+            return
+            [
+                StatusKinds.BackupFailed.Create(
+                    "The last backup failed or found corrupt data, or the backup target is unavailable."
+                ),
+            ];
+        }
+
+        return
+            options.IsScheduled
+            && time.GetUtcNow() - (lastSuccess ?? _state.LeaderSince) > (2 * options.Interval) + Slack
+            ?
+            [
+                StatusKinds.BackupOverdue.Create(
+                    "No backup has completed in more than two backup intervals (backup.interval)."
+                ),
+            ]
+            : [];
+    }
 
     private void Update(Func<State, State> change)
     {

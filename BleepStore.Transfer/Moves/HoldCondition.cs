@@ -3,7 +3,6 @@ using BleepStore.Common;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.S3.Rules.Replication;
-using BleepStore.ServiceDefaults;
 using BleepStore.Storage.Tiers;
 using BleepStore.Transfer.Replication;
 
@@ -28,9 +27,9 @@ internal sealed partial class HoldCondition(
     public const string CheckName = "storage_ownership";
 
     // The cause can contain paths, so only the log and the admin API show it.
-    private const string Mismatch =
-        "The metadata does not match the storage, so nothing is deleted from storage. "
-        + "Run 'bleepstore storage status' for the cause. Run 'bleepstore storage claim' only if you want to keep this metadata.";
+    private static readonly StatusFinding Mismatch = StatusKinds.OwnershipMismatch.Create(
+        "The metadata does not match the storage, so nothing is deleted from storage."
+    );
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
@@ -42,15 +41,14 @@ internal sealed partial class HoldCondition(
 
     public string Name => CheckName;
 
-    /// <summary>The number of replication destinations that wait only for a claim.</summary>
-    public int Destinations => _destinations;
-
     private bool IsMismatched => ownership.Finding is { Kind: not MismatchKind.Unclaimed };
 
-    public string? FindProblem() => IsMismatched ? Mismatch : FindNotice();
+    public IEnumerable<StatusFinding> ListFindings() => FindFinding() is { } finding ? [finding] : [];
+
+    public string? FindProblem() => FindFinding()?.ToString();
 
     /// <summary>Returns the <see cref="HoldNotice"/>, or null if <c>storage claim --all</c> has nothing to do or would refuse.</summary>
-    public string? FindNotice()
+    public StatusFinding? FindNotice()
     {
         // A read-only server would do none of this work anyway.
         if (ownership.Settings.IsReadOnly || IsMismatched)
@@ -101,6 +99,8 @@ internal sealed partial class HoldCondition(
     protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
         jobs.RunAsync(Job.Every("copy_check", Interval, UpdateAsync) with { InitialDelay = Interval }, stoppingToken);
 
+    private StatusFinding? FindFinding() => IsMismatched ? Mismatch : FindNotice();
+
     private async Task ReadAsync(CancellationToken cancellationToken)
     {
         var held = await replication.ListHeldAsync(cancellationToken);
@@ -112,7 +112,7 @@ internal sealed partial class HoldCondition(
     // OwnershipRenewal logs a mismatch together with its cause.
     private void LogChange()
     {
-        var notice = FindNotice();
+        var notice = FindNotice()?.ToString();
         if (IsMismatched || notice == _logged)
         {
             return;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using BleepStore.Common;
 using BleepStore.Maintenance.Ownership;
 
 namespace BleepStore.Transfer.Moves;
@@ -14,7 +15,7 @@ internal static class HoldNotice
     private static readonly Part Tiers = new("writes to any tier of the original", "recall and remove its tiers");
 
     /// <summary>Describes a running store. Returns null if nothing is held back.</summary>
-    public static string? ForServer(CopyCause cause, bool holdsStorage, int destinations, string[] tiers)
+    public static StatusFinding? ForServer(CopyCause cause, bool holdsStorage, int destinations, string[] tiers)
     {
         List<Part> parts = holdsStorage ? [Storage] : [];
         if (destinations > 0)
@@ -30,7 +31,7 @@ internal static class HoldNotice
             parts.Add(Tiers with { Held = $"writes to {noun} {string.Join(", ", tiers)}" });
         }
 
-        return parts.Count == 0 ? null : Describe(Explain(cause), "It holds back", parts);
+        return parts.Count == 0 ? null : CreateFinding(Explain(cause), "It holds back", parts);
     }
 
     /// <summary>Describes the copy that a command has just made.</summary>
@@ -61,13 +62,20 @@ internal static class HoldNotice
             [Replication, Tiers]
         );
 
-    private static string Describe(string change, string lead, IReadOnlyList<Part> parts)
+    private static string Describe(string change, string lead, IReadOnlyList<Part> parts) =>
+        CreateFinding(change, lead, parts).ToString();
+
+    private static StatusFinding CreateFinding(string change, string lead, IReadOnlyList<Part> parts)
     {
+        var finding = StatusKinds.StoreHeldBack.Create(
+            $"{change} {lead} {Join([.. parts.Select(part => part.Held)])}."
+        );
+
         // A read-only server holds nothing else back.
         var steps = parts.Contains(Storage) ? [Storage.CloneStep] : parts.Select(part => part.CloneStep);
-        return $"{change} {lead} {Join([.. parts.Select(part => part.Held)])}. "
-            + "If it replaces the original, stop the original and run 'bleepstore storage claim --all'. "
-            + $"If it is a deliberate clone, claim nothing: {string.Join(", and ", steps)}. See docs/operate/move.md.";
+        var advice =
+            $"If it is a deliberate clone, claim nothing: {string.Join(", and ", steps)}. See docs/operate/move.md.";
+        return finding with { Action = finding.Action with { Text = $"{finding.Action.Text} {advice}" } };
     }
 
     private static string Join(string[] items) =>

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using BleepStore.Metadata.Records;
 
 namespace BleepStore.Transfer.Replication;
@@ -53,6 +54,17 @@ internal sealed record DestinationStatus(
 
     /// <summary>Why the destination is not confirmed after a restore or a move, in any <see cref="State"/>. Null if it is, or waits for a claim.</summary>
     public string? Unverified { get; init; }
+
+    /// <summary>True if the verification after a claim has finished, and <see cref="Unverified"/> describes the differences that it found.</summary>
+    [JsonIgnore]
+    public bool HasFoundDifferences { get; init; }
+
+    /// <summary>True if the destination is paused because this store may be a clone.</summary>
+    [JsonIgnore]
+    public bool AwaitsClaim { get; init; }
+
+    [JsonIgnore]
+    public bool IsPausedByOperator { get; init; }
 
     /// <summary>True if more keys differ than were counted.</summary>
     public bool HasMoreDiffering { get; init; }

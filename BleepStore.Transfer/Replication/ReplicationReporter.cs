@@ -228,6 +228,9 @@ internal sealed class ReplicationReporter(
         {
             Exclusions = ListExclusions(bucket, destination),
             Unverified = isRestored ? null : DescribeVerification(progress),
+            HasFoundDifferences = progress is { VerificationResult: not null, IsVerificationDue: false },
+            AwaitsClaim = isRestored,
+            IsPausedByOperator = progress.IsPaused,
         };
 
         (string State, string? Reason) Assess()

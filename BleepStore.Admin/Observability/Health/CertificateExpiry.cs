@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using BleepStore.Admin.Observability.Metrics;
+using BleepStore.Common;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace BleepStore.Admin.Observability.Health;
@@ -72,22 +73,27 @@ internal sealed partial class CertificateExpiry : IHealthCheck, IGaugeSet
             : HealthCheckResult.Healthy();
     }
 
-    /// <summary>Describes the certificates that have expired, and those that expire within <see cref="WarningPeriod"/>.</summary>
-    public async Task<(string[] Problems, string[] Warnings)> DescribeAsync(CancellationToken cancellationToken)
+    /// <summary>Reads the certificates again if the last result is more than a minute old.</summary>
+    public Task RefreshAsync(CancellationToken cancellationToken) =>
+        Task.WhenAll(_files.RefreshAsync(cancellationToken), _stored.RefreshAsync(cancellationToken));
+
+    /// <summary>Describes the certificates that have expired, and those that expire within <see cref="WarningPeriod"/>. Does not block.</summary>
+    public IEnumerable<StatusFinding> ListFindings()
     {
-        await Task.WhenAll(_files.RefreshAsync(cancellationToken), _stored.RefreshAsync(cancellationToken));
         var now = _time.GetUtcNow();
-        var due = List().Where(used => used.ExpiresAt - now < WarningPeriod).ToLookup(used => used.ExpiresAt <= now);
-        return (
-            [.. due[true].Select(used => Describe(used, "expired"))],
-            [.. due[false].Select(used => Describe(used, "expires"))]
-        );
+        return List()
+            .Where(used => used.ExpiresAt - now < WarningPeriod)
+            .Select(used =>
+                used.ExpiresAt <= now
+                    ? StatusKinds.CertificateExpired.Create(Describe(used, "expired"))
+                    : StatusKinds.CertificateExpiring.Create(Describe(used, "expires"))
+            );
     }
 
     private static string Describe(UsedCertificate used, string verb) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"The TLS certificate {used.Name} {verb} at {used.ExpiresAt.UtcDateTime:yyyy-MM-dd HH:mm} UTC. Renew it."
+            $"The TLS certificate {used.Name} {verb} at {used.ExpiresAt.UtcDateTime:yyyy-MM-dd HH:mm} UTC."
         );
 
     private IEnumerable<UsedCertificate> List() =>

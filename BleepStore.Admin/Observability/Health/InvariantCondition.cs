@@ -1,5 +1,4 @@
 using BleepStore.Common;
-using BleepStore.ServiceDefaults;
 
 namespace BleepStore.Admin.Observability.Health;
 
@@ -32,10 +31,10 @@ internal sealed partial class InvariantCondition : IHealthCondition, IDisposable
 
     public string Name => "invariants";
 
-    public string? FindProblem() =>
+    public IEnumerable<StatusFinding> ListFindings() =>
         _isViolated
-            ? "The server stopped an operation because of a bug in BleepStore. Save the log entries with event ID 7800, report them, and restart the server."
-            : null;
+            ? [StatusKinds.InvariantViolated.Create("The server stopped an operation because of a bug in BleepStore.")]
+            : [];
 
     public void Dispose() => Invariant.Violated -= Report;
 

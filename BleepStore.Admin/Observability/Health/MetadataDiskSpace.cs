@@ -60,11 +60,13 @@ internal sealed partial class MetadataDiskSpace : IHealthCheck, IGaugeSet
     }
 
     /// <summary>Describes a disk that is low on space but still healthy, as of the last health check.</summary>
-    public string[] ListWarnings() =>
+    public StatusFinding[] ListWarnings() =>
         _space?.Find() is { IsLow: true, IsCritical: false } space
             ?
             [
-                $"The metadata disk is nearly full: {ByteSizes.Describe(space.AvailableBytes)} of {ByteSizes.Describe(space.CapacityBytes)} is available.",
+                StatusKinds.MetadataDiskLow.Create(
+                    $"The metadata disk is nearly full: {ByteSizes.Describe(space.AvailableBytes)} of {ByteSizes.Describe(space.CapacityBytes)} is available."
+                ),
             ]
             : [];
 
@@ -80,19 +82,14 @@ internal sealed partial class MetadataDiskSpace : IHealthCheck, IGaugeSet
         }
 
         await _space.RefreshAsync(cancellationToken);
-        return _space.Find() switch
+        var problem = _space.Find() switch
         {
-            null => HealthCheckResult.Degraded(
-                "The free space of the metadata disk cannot be measured. Check that the disk is mounted."
-            ),
-            { AvailableBytes: 0 } => HealthCheckResult.Degraded(
-                "The metadata disk is full, so uploads fail. Free some space or lower storage.min_free."
-            ),
-            { IsCritical: true } => HealthCheckResult.Degraded(
-                "The metadata disk is nearly full, so uploads will soon fail. Free some space."
-            ),
-            _ => HealthCheckResult.Healthy(),
+            null => "The free space of the metadata disk cannot be measured, so the disk may not be mounted.",
+            { AvailableBytes: 0 } => "The metadata disk is full, so uploads fail.",
+            { IsCritical: true } => "The metadata disk is nearly full, so uploads will soon fail.",
+            _ => null,
         };
+        return problem is null ? HealthCheckResult.Healthy() : StatusKinds.MetadataDiskFull.Create(problem).ToResult();
     }
 
     // Uploads respect storage.min_free only if the engine reports its free space.

@@ -7,22 +7,24 @@ namespace BleepStore.Admin.Observability.Metrics;
 /// <typeparam name="T">The type of the cached value.</typeparam>
 /// <param name="failed">Logs a failure to read the value.</param>
 /// <param name="duration">How long a value is used. The default is one second.</param>
+/// <param name="timeout">How long a read may take. The default is two seconds.</param>
 internal sealed class GaugeCache<T>(
     Func<CancellationToken, Task<T>> read,
     Action<Exception> failed,
     TimeProvider time,
-    TimeSpan? duration = null
+    TimeSpan? duration = null,
+    TimeSpan? timeout = null
 )
     where T : class
 {
     private readonly TimeSpan _duration = duration ?? TimeSpan.FromSeconds(1);
-    private readonly TimeSpan _timeout = TimeSpan.FromSeconds(2);
+    private readonly TimeSpan _timeout = timeout ?? TimeSpan.FromSeconds(2);
     private readonly Lock _lock = new();
     private T? _value;
     private Task _refresh = Task.CompletedTask;
     private long? _refreshedAt;
 
-    /// <summary>Refreshes the value if it is stale. Waits at most two seconds.</summary>
+    /// <summary>Refreshes the value if it is stale. Waits at most for the timeout.</summary>
     public async Task RefreshAsync(CancellationToken cancellationToken)
     {
         try
@@ -60,8 +62,8 @@ internal sealed class GaugeCache<T>(
     {
         try
         {
-            using var timeout = new CancellationTokenSource(_timeout, time);
-            _value = await read(timeout.Token);
+            using var limit = new CancellationTokenSource(_timeout, time);
+            _value = await read(limit.Token);
         }
         catch (Exception e)
         {

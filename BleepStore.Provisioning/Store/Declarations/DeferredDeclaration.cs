@@ -1,7 +1,6 @@
 using BleepStore.Common;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Replication;
-using BleepStore.ServiceDefaults;
 
 namespace BleepStore.Provisioning.Store.Declarations;
 
@@ -26,11 +25,15 @@ internal sealed class DeferredDeclaration(
 
     public string Name => "configuration";
 
-    public string? FindProblem() =>
+    public IEnumerable<StatusFinding> ListFindings() =>
         _isApplied
-            ? null
-            : "This server's declared users, policies and buckets are not applied, because another server has a newer configuration. "
-                + "Restart all servers with the same configuration.";
+            ? []
+            :
+            [
+                StatusKinds.DeclarationsDeferred.Create(
+                    "This server's declared users, policies and buckets are not applied, because another server has a newer configuration."
+                ),
+            ];
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
         jobs.RunAsync(

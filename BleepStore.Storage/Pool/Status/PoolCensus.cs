@@ -83,8 +83,20 @@ internal sealed class PoolCensus(
             // A survey that fits in one step ends within seconds, and does not degrade the server.
             var isUnconfirmed =
                 isConverting || (layout.Nodes is [""] && (isChecking || layout.Map.SurveyCursor is not null));
-            var problems = FindProblems(layout, status).Concat(DescribeHeldRepair(supervisor.ListHeldBack(layout)));
-            return status with { Problems = [.. isUnconfirmed ? problems.Append(PoolStatus.Unconfirmed) : problems] };
+            List<StatusFinding> findings =
+            [
+                .. FindProblems(layout, status),
+                .. DescribeHeldRepair(supervisor.ListHeldBack(layout)),
+            ];
+            if (isUnconfirmed)
+            {
+                findings.Add(StatusKinds.RedundancyUnverified.Create(PoolStatus.Unconfirmed));
+            }
+
+            return status with
+            {
+                Findings = [.. findings],
+            };
 
             bool IsListed(DiskEntry entry) => entry.State != DiskState.Drained || layout.IsOnline(entry.Id);
 
@@ -212,14 +224,17 @@ internal sealed class PoolCensus(
         int Reduce(int failures) => Math.Max(0, failures - offline);
     }
 
-    private static string[] DescribeHeldRepair(List<DiskEntry> held) =>
+    private static StatusFinding[] DescribeHeldRepair(List<DiskEntry> held) =>
         held.Count == 0
             ? []
             :
             [
-                "Automatic repair is on hold, because a network partition could explain why these nodes do not respond: "
-                    + $"{string.Join(", ", held.Select(entry => entry.Node).Distinct(StringComparer.Ordinal))}. "
-                    + $"If they will not return soon, run 'bleepstore disk fail {held[0].Id}'{(held.Count > 1 ? ", and the same for their other disks" : "")}.",
+                StatusKinds.RepairBlocked.Create(
+                    "Automatic repair is on hold, because a network partition could explain why these nodes do not respond: "
+                        + $"{string.Join(", ", held.Select(entry => entry.Node).Distinct(StringComparer.Ordinal))}. "
+                        + $"If they will not return soon, run 'bleepstore disk fail {held[0].Id}'"
+                        + $"{(held.Count > 1 ? ", and the same for their other disks" : "")}."
+                ),
             ];
 
     private async ValueTask<BlobCounts> CountQueueAsync(PoolLayout layout, CancellationToken cancellationToken)
@@ -274,45 +289,59 @@ internal sealed class PoolCensus(
         };
     }
 
-    private IEnumerable<string> FindProblems(PoolLayout layout, PoolStatus status)
+    private IEnumerable<StatusFinding> FindProblems(PoolLayout layout, PoolStatus status)
     {
         if (inventory.UnrecordedLosses is > 0 and var shards)
         {
-            yield return string.Create(
-                CultureInfo.InvariantCulture,
-                $"The disks lack {shards:N0} of their shards. A writable server rebuilds them."
+            yield return StatusKinds.RedundancyReduced.Create(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"The disks lack {shards:N0} of their shards. A writable server rebuilds them."
+                )
             );
         }
 
         if (status.Lost.Blobs > 0)
         {
-            yield return $"{Blobs(status.Lost.Blobs)} too few intact shards to be restored. Run 'bleepstore check --deep' to list the affected objects.";
+            yield return StatusKinds.BlobsLost.Create(
+                $"{Blobs(status.Lost.Blobs)} too few intact shards to be restored."
+            );
         }
 
         if (status.Unreadable.Blobs > status.Lost.Blobs)
         {
-            yield return $"{Blobs(status.Unreadable.Blobs - status.Lost.Blobs)} too few shards on online disks to be read.";
+            yield return StatusKinds.BlobsUnreadable.Create(
+                $"{Blobs(status.Unreadable.Blobs - status.Lost.Blobs)} too few shards on online disks to be read."
+            );
         }
 
         if (status.UnderReplicated.Blobs > status.Unreadable.Blobs)
         {
-            yield return $"{(status.IsEstimate ? "About " : "")}{Blobs(status.UnderReplicated.Blobs - status.Unreadable.Blobs)} reduced redundancy.";
+            yield return StatusKinds.RedundancyReduced.Create(
+                $"{(status.IsEstimate ? "About " : "")}{Blobs(status.UnderReplicated.Blobs - status.Unreadable.Blobs)} reduced redundancy."
+            );
         }
 
         foreach (var node in layout.SilentNodes)
         {
-            yield return node.Length == 0 ? "No disk is usable." : $"Node {node} has not reported any disk.";
+            yield return StatusKinds
+                .DiskUnusable.Create(
+                    node.Length == 0 ? "No disk is usable." : $"Node {node} has not reported any disk."
+                )
+                .On(node);
         }
 
         foreach (var node in layout.Map.VacantNodes)
         {
-            yield return $"Node {node} was removed without a drain. "
-                + (
-                    pool.DiskSet.IsExpectingNode || !layout.SilentNodes.IsEmpty
-                        ? "Start the new node to rebuild its shards there. "
-                        : "Add a node with 'bleepstore cluster add' to rebuild its shards there. "
-                )
-                + "Otherwise, they are rebuilt on the remaining nodes after storage.disk_timeout, if the data fits.";
+            yield return StatusKinds.RepairBlocked.Create(
+                $"Node {node} was removed without a drain. "
+                    + (
+                        pool.DiskSet.IsExpectingNode || !layout.SilentNodes.IsEmpty
+                            ? "Start the new node to rebuild its shards there. "
+                            : "Add a node with 'bleepstore cluster add' to rebuild its shards there. "
+                    )
+                    + "Otherwise, they are rebuilt on the remaining nodes after storage.disk_timeout, if the data fits."
+            );
         }
 
         foreach (var disk in status.Disks.Where(disk => !layout.FindEntry(disk.Id)!.IsVacant))
@@ -320,29 +349,50 @@ internal sealed class PoolCensus(
             var entry = layout.FindEntry(disk.Id)!;
             if (entry.IsMember && disk.Status.Problem is { } problem)
             {
-                yield return $"Disk {entry} {(entry.State == DiskState.Failed ? "has failed" : "is offline")}: {problem}";
+                yield return StatusKinds
+                    .DiskOffline.Create(
+                        $"Disk {entry} {(entry.State == DiskState.Failed ? "has failed" : "is offline")}: {problem}",
+                        entry.Id.ToString()
+                    )
+                    .On(entry.Node);
             }
             else if (entry.IsMember && disk.Status.WriteProblem is { } writeProblem)
             {
-                yield return $"Disk {entry} is read-only: {writeProblem}";
+                yield return StatusKinds
+                    .DiskReadOnly.Create($"Disk {entry} is read-only: {writeProblem}")
+                    .On(entry.Node);
             }
             else if (entry.IsMember && disk.Status.IsFull)
             {
-                yield return $"Disk {entry} is full."
-                    + (disk.Status.Reserves.LinkBytes > 0 ? " Part of its space is reserved for linked copies." : "");
+                yield return StatusKinds
+                    .DiskFull.Create(
+                        $"Disk {entry} is full."
+                            + (
+                                disk.Status.Reserves.LinkBytes > 0
+                                    ? " Part of its space is reserved for linked copies."
+                                    : ""
+                            )
+                    )
+                    .On(entry.Node);
             }
             else if (entry.State == DiskState.Draining && !disk.Status.IsOnline)
             {
-                yield return status.Lost.Blobs > 0
-                    ? $"Disk {entry} is offline. Its shards are rebuilt on other disks where possible, but some blobs cannot be restored."
-                    : $"The shards of disk {entry} are being rebuilt on other disks.";
+                yield return StatusKinds
+                    .RedundancyReduced.Create(
+                        status.Lost.Blobs > 0
+                            ? $"Disk {entry} is offline. Its shards are rebuilt on other disks where possible, but some blobs cannot be restored."
+                            : $"The shards of disk {entry} are being rebuilt on other disks."
+                    )
+                    .On(entry.Node);
             }
         }
 
         if (layout.Configured is { } configured && !layout.Domains.Fits(configured))
         {
-            yield return $"There are too few disks or nodes for the configured code {configured}, so new objects use {layout.Code}. "
-                + "Add disks or change storage.code.";
+            yield return StatusKinds.CodeUnavailable.Create(
+                $"There are too few disks or nodes for the configured code {configured}, so new objects use {layout.Code}. "
+                    + "Add disks or change storage.code."
+            );
         }
 
         static string Blobs(long count) =>

@@ -87,8 +87,11 @@ internal sealed record PoolStatus(ErasureCode Code, FailureTolerance Tolerance, 
     /// <inheritdoc cref="Layout.PoolLayout.HeldCodeNote"/>
     public string? HeldCodeNote { get; init; }
 
-    /// <summary>The reasons why the pool is degraded, as sentences for operators.</summary>
-    public ImmutableArray<string> Problems { get; init; } = [];
+    /// <summary>The reasons why the pool is degraded.</summary>
+    public ImmutableArray<StatusFinding> Findings { get; init; } = [];
+
+    /// <summary>The messages of the <see cref="Findings"/>.</summary>
+    public ImmutableArray<string> Problems => [.. Findings.Select(finding => finding.Message)];
 }
 
 /// <summary>Thrown when an operator's change to the pool is rejected. The message says why and what to do.</summary>

@@ -28,6 +28,27 @@ public sealed class AlertAndDashboardTests
         ("Unhealthy", "bleepstore_health_check_status", "", "0x89 2", "2x90"),
         ("Degraded", "bleepstore_health_check_status", "", "0x85 1x4", "1x90"),
         ("HeldBack", "bleepstore_health_check_status", "check='storage_ownership'", "0x87 1 1 1", "1x90"),
+        (
+            "StatusError",
+            "bleepstore_status_findings",
+            "code='storage_full',level='error',check='none'",
+            "0x85 1x4",
+            "1x90"
+        ),
+        (
+            "StatusError",
+            "bleepstore_status_findings",
+            "code='backup_failed',level='error',check='backup'",
+            "1x90",
+            "0x90"
+        ),
+        (
+            "StatusWarning",
+            "bleepstore_status_findings",
+            "code='access_key_expiring',level='warning',check='none'",
+            "0x60 1x29",
+            "2x90"
+        ),
         ("JobFailing", "bleepstore_job_degraded", "name='garbage_collection'", "0x85 1x4", "1x90"),
         ("HighErrorRate", "bleepstore_http_requests_total", "status='200'", "0+1000x90", "0+1000x90"),
         ("HighErrorRate", "bleepstore_http_requests_total", "status='501'", "0+100x90", "0x90"),

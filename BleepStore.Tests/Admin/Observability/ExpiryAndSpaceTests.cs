@@ -39,10 +39,12 @@ public sealed class ExpiryAndSpaceTests : IDisposable
             options.Set("server.tls.cert", path).Set("server.tls.key", path + ".key")
         );
 
-        var found = await server.Services.GetRequiredService<CertificateExpiry>().DescribeAsync(Token);
+        var expiry = server.Services.GetRequiredService<CertificateExpiry>();
+        await expiry.RefreshAsync(Token);
+        var found = expiry.ListFindings().ToLookup(finding => finding.IsProblem);
         var health = await server.Services.GetRequiredService<HealthMonitor>().CheckAsync(Token);
 
-        (found.Problems.Length, found.Warnings.Length).ShouldBe((problems, warnings));
+        (found[true].Count(), found[false].Count()).ShouldBe((problems, warnings));
         health.Status.ShouldBe(problems > 0 ? HealthStatus.Degraded : HealthStatus.Healthy);
     }
 

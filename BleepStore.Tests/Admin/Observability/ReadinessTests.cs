@@ -1,5 +1,4 @@
 using System.Net;
-using BleepStore.ServiceDefaults;
 using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -74,6 +73,8 @@ public sealed class ReadinessTests
     private sealed class Problem : IHealthCondition
     {
         public string Name => "example";
+
+        public IEnumerable<StatusFinding> ListFindings() => [];
 
         public string? FindProblem() => "Needs attention.";
     }

@@ -5,7 +5,6 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Writing;
-using BleepStore.ServiceDefaults;
 using BleepStore.Tests.Admin.Disks;
 using BleepStore.Tests.Cluster;
 using BleepStore.Tests.EndToEnd.Clients;

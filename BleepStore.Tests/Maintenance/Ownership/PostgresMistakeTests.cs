@@ -1,4 +1,3 @@
-using BleepStore.ServiceDefaults;
 using BleepStore.Tests.Metadata.Servers;
 using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;

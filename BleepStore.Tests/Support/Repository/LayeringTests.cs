@@ -21,6 +21,7 @@ public sealed class LayeringTests
         "Live",
         "Clustering",
         "Disks",
+        "Status",
         "Routes"
     )]
     [InlineData(

@@ -95,7 +95,7 @@ public sealed partial class ManualTests
     private static string Resolve(string page, string link) =>
         link.StartsWith('#') ? page : Path.GetFullPath(Path.Combine(Path.GetDirectoryName(page)!, link.Split('#')[0]));
 
-    private static bool Exists(string page, string link)
+    internal static bool Exists(string page, string link)
     {
         var target = Resolve(page, link);
         return link.Split('#') is [_, var anchor]

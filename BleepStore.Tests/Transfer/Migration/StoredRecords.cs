@@ -166,6 +166,7 @@ internal static class StoredRecords
             "TierWriters name",
             "CloneDetection OwnershipLedger.TierRoot"
         ),
+        new("tier-check/", StoreMoves.None, "Each copy records its own claims.", "ClaimedTiers Area"),
         new("tier-backlog", StoreMoves.None, "The next lifecycle pass counts it again.", "TierBacklog Property"),
         new("boot/", StoreMoves.None, Boots, "NodeBoot Property", "RejoinServer BaseProperty"),
         new(

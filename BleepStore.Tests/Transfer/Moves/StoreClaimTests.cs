@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using BleepStore.Maintenance.Ownership;
+using BleepStore.Tests.Admin.Status;
 using BleepStore.Tests.EndToEnd.Tiers;
 using BleepStore.Tests.Maintenance.Ownership;
 using BleepStore.Tests.Support.Servers;
@@ -180,11 +181,9 @@ public sealed class StoreClaimTests : IAsyncLifetime
         await copy.Server.Log.WaitForAsync(finding);
         (await copy.RunAsync("replication", "verify", MovingStore.Files)).Output.ShouldContain($"extra: {key}: 1 ");
         ((bool)(await copy.GetDestinationAsync())["is_up_to_date"]!).ShouldBeFalse();
-        var words = (await copy.RunSuccessfullyAsync("status")).Split(
-            [' ', '\r', '\n'],
-            StringSplitOptions.RemoveEmptyEntries
-        );
-        string.Join(' ', words).ShouldMatch($"NOT VERIFIED: files .*{finding}.*'bleepstore replication verify files'");
+        var differs = await copy.Server.WaitForFindingAsync(StatusKinds.ReplicationDiffers);
+        differs.Message.ShouldMatch($"^Replication of files .*{finding}.*'bleepstore replication verify files'");
+        (await copy.RunAsync("status")).Output.ShouldMatch("(?s)DEGRADED.*NOT VERIFIED");
         (await copy.GetHealthAsync()).ShouldBe("ok");
         (await copy.RunSuccessfullyAsync(Claim)).ShouldContain("Run 'bleepstore status' next");
 

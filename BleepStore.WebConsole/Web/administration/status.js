@@ -1,12 +1,12 @@
 // The server's health, capacity, redundancy and backlogs: the same summary as "bleepstore status".
-import { h } from '../lib/dom.js';
+import { h, icon } from '../lib/dom.js';
 import { bytes, count, date, duration, number } from '../lib/format.js';
 import { href } from '../lib/router.js';
 import { facts, group } from '../panels/panels.js';
-import { capacity, figures, live, lookOf, messages, verdict } from './overview.js';
+import { capacity, figures, live, lookOf, verdict } from './overview.js';
 
 const HEALTH = {
-  healthy: ['good', 'check', 'Healthy', 'All health checks pass.'],
+  healthy: ['good', 'check', 'Healthy', 'No server reports a problem.'],
   degraded: ['warn', 'alert', 'Degraded', 'The server is running, but it needs attention.'],
   unavailable: ['bad', 'alert', 'Unavailable', 'The server is not ready for requests.'],
 };
@@ -21,8 +21,35 @@ const tierFigure = tier => [
   tier.problem ? 'bad' : '',
 ];
 
+/** Lists findings with their next actions. Returns false if there are none. */
+function findings(title, all, look, namesServers) {
+  const item = ({ servers, message, action }) =>
+    h(
+      'li',
+      {},
+      icon('alert'),
+      h(
+        'div',
+        {},
+        h('p', {}, namesServers && servers.length > 0 && h('strong', {}, `${servers.join(', ')}: `), message),
+        action && h('p', { class: 'soft' }, action.text),
+      ),
+    );
+  return all.length > 0 && group(title, h('ul', { class: `messages ${look}` }, all.map(item)));
+}
+
+// Behind a load balancer during an upgrade, a server of release 0.4.0 can respond. It sends only texts.
+const fromTexts = ({ problems, warnings }) => [
+  ...problems.map(message => ({ severity: 'error', servers: [], message })),
+  ...warnings.map(message => ({ severity: 'warning', servers: [], message })),
+];
+
 function render(overview) {
   const { server, redundancy, backlog, disks, cluster } = overview;
+  const all = overview.findings ?? fromTexts(overview),
+    problems = all.filter(finding => finding.severity !== 'warning'),
+    warnings = all.filter(finding => finding.severity === 'warning'),
+    namesServers = overview.servers?.length > 1;
   const details = h('a', { href: href('server/*part', { part: 'disks' }), 'data-action': 'disks' }, 'View disks');
   const known = (value, format) => (value === null ? 'Unknown' : format(value));
   return [
@@ -37,8 +64,8 @@ function render(overview) {
           verdict(lookOf(redundancy), 'shield', redundancy.summary, details),
         ),
     ),
-    messages('Problems', overview.problems, 'bad'),
-    messages('Warnings', overview.warnings, 'warn'),
+    findings('Problems', problems, 'bad', namesServers),
+    findings('Warnings', warnings, 'warn', namesServers),
     capacity(overview),
     overview.tiers?.length > 0 && group('Tiers', figures(...overview.tiers.map(tierFigure))),
     group(

@@ -32,7 +32,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The {{ $labels.check }} check fails on {{ $labels.instance }}."
-          description: The server is not ready. Log event 3201 has the cause.
+          description: The server is not ready. bleepstore status and log event 3201 give the cause.
 
       - alert: BleepStoreDegraded
         expr: bleepstore_health_check_status{job=~"bleepstore.*", check!="storage_ownership"} == 1
@@ -40,7 +40,24 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The {{ $labels.check }} check is degraded on {{ $labels.instance }}."
-          description: Run bleepstore health for details.
+          description: bleepstore status gives the cause and the next action.
+
+      # A finding that also fails a health check fires one of the two alerts above instead.
+      - alert: BleepStoreStatusError
+        expr: max by (namespace, job, code) (bleepstore_status_findings{job=~"bleepstore.*", level!="warning", check="none"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The status of {{ $labels.job }} has the finding {{ $labels.code }}."
+          description: bleepstore status gives the servers and the next action.
+
+      - alert: BleepStoreStatusWarning
+        expr: max by (namespace, job, code) (bleepstore_status_findings{job=~"bleepstore.*", level="warning"}) > 0
+        for: 1h
+        labels: {severity: info}
+        annotations:
+          summary: "The status of {{ $labels.job }} has the warning {{ $labels.code }}."
+          description: bleepstore status gives the servers and the next action.
 
       - alert: BleepStoreHeldBack
         expr: bleepstore_health_check_status{job=~"bleepstore.*", check="storage_ownership"} == 1
@@ -60,7 +77,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The background job {{ $labels.name }} keeps failing or has stalled on {{ $labels.instance }}."
-          description: Run bleepstore status --jobs against that server for the last error.
+          description: bleepstore status gives the last error.
 
       - alert: BleepStoreHighErrorRate
         expr: |
@@ -118,7 +135,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A restart would fail on {{ $labels.instance }}, at the {{ $labels.step }} step."
-          description: Do not restart the server. Run bleepstore restart check for the cause.
+          description: Do not restart the server. bleepstore status gives the cause.
 
       - alert: BleepStoreVaultCredentialExpiring
         expr: bleepstore_vault_credential_expiry_timestamp_seconds{job=~"bleepstore.*"} - time() < 14 * 86400
@@ -141,7 +158,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The last backup on {{ $labels.instance }} failed."
-          description: GET /admin/backup reports the cause.
+          description: The server log gives the cause, and bleepstore status the next action.
 
       - alert: BleepStoreBackupOverdue
         expr: min by (namespace, job) (bleepstore_backup_age_seconds{job=~"bleepstore.*"}) > 2 * 86400
@@ -165,7 +182,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Replication of {{ $labels.bucket }} to {{ $labels.destination }} has no recovery point in the last 15 minutes."
-          description: bleepstore replication status reports the cause.
+          description: bleepstore status reports the cause.
 
       - alert: BleepStoreTierUnavailable
         expr: min by (namespace, job, tier) (bleepstore_tier_available{job=~"bleepstore.*"}) == 0
@@ -173,7 +190,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The tier {{ $labels.tier }} of {{ $labels.job }} is unavailable."
-          description: Requests for its objects can fail with 503. bleepstore storage status reports the cause.
+          description: Requests for its objects can fail with 503. bleepstore status reports the cause.
 
       - alert: BleepStoreDeadLetters
         expr: max by (namespace, job) (bleepstore_queue_dead_letter{job=~"bleepstore.*"}) > 0
@@ -199,7 +216,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Disk {{ $labels.location }} of {{ $labels.job }} is offline."
-          description: Run bleepstore disk list. Mount the disk again or replace it.
+          description: Run bleepstore status. Mount the disk again or replace it.
 
       - alert: BleepStoreDiskReadOnly
         expr: max by (namespace, job, location) (bleepstore_disk_read_only{job=~"bleepstore.*"}) == 1
@@ -230,7 +247,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Objects of {{ $labels.job }} have reduced redundancy."
-          description: Follow the repair with bleepstore disk list. Do not remove another disk or node.
+          description: Follow the repair with bleepstore status --wait. Do not remove another disk or node.
 
       - alert: BleepStoreObjectsUnreadable
         expr: max by (namespace, job) (bleepstore_pool_unreadable_blobs{job=~"bleepstore.*"}) > 0
@@ -238,7 +255,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Objects of {{ $labels.job }} have too few shards to be read."
-          description: Run bleepstore disk list, and bring the offline disks back.
+          description: Run bleepstore status, and bring the offline disks back.
 
   - name: bleepstore-cluster
     rules:
@@ -256,7 +273,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A node of {{ $labels.job }} is unreachable."
-          description: Run bleepstore cluster status. Do not stop another node.
+          description: Run bleepstore status. Do not stop another node.
 
       - alert: BleepStoreMetadataLag
         expr: bleepstore_cluster_metadata_lag{job=~"bleepstore.*"} > 1000
@@ -272,7 +289,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has missing or corrupt replicas."
-          description: Follow the repair with bleepstore cluster status. Do not stop another node.
+          description: Follow the repair with bleepstore status --wait. Do not stop another node.
 
       - alert: BleepStoreReplicaCorruption
         expr: increase(bleepstore_cluster_repaired_replicas_total{job=~"bleepstore.*", reason="corrupt"}[1h]) > 0

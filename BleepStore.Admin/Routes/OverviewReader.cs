@@ -1,0 +1,305 @@
+using BleepStore.Admin.Accounts;
+using BleepStore.Admin.Disks;
+using BleepStore.Admin.Observability;
+using BleepStore.Admin.Observability.Health;
+using BleepStore.Admin.Observability.Metrics;
+using BleepStore.Admin.Status;
+using BleepStore.Cluster.Monitoring;
+using BleepStore.Common;
+using BleepStore.Configuration;
+using BleepStore.Configuration.Values;
+using BleepStore.Maintenance.Integrity;
+using BleepStore.Maintenance.Presence;
+using BleepStore.Metadata;
+using BleepStore.Provisioning.Store;
+using BleepStore.Provisioning.Store.Declarations;
+using BleepStore.S3.Pipeline;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.ServiceDefaults;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Transfer.Backups;
+using BleepStore.Transfer.Moves;
+using BleepStore.Transfer.Replication;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace BleepStore.Admin.Routes;
+
+/// <summary>
+/// Reads the status of the whole store (ADR 68). It also returns while the database or the storage fails or hangs: a part that cannot be
+/// read becomes a finding, so the result is never healthy by default.
+/// </summary>
+internal sealed class OverviewReader(
+    OpenedStore store,
+    BleepStoreOptions options,
+    DiskReporter reporter,
+    HealthMonitor health,
+    DrainState drain,
+    IntegrityChecks checks,
+    BackupHistory backups,
+    ReplicationReporter replication,
+    TierReporter tiers,
+    StoreJobs jobs,
+    TimeProvider time,
+    CertificateExpiry certificates,
+    RestartPreview preview,
+    HoldCondition hold,
+    InvalidPolicyWarnings policies,
+    ExpiringKeys keys,
+    StoreServers servers,
+    ClusterMonitor? monitor = null
+)
+{
+    // Verifying the disks of a healthy pool can take ten seconds.
+    public static readonly TimeSpan PartTimeout = TimeSpan.FromSeconds(20);
+
+    private readonly long _started = time.GetTimestamp();
+
+    /// <summary>Reads the status.</summary>
+    /// <param name="verifies">True to verify the disks and to run the restart check first, instead of relying on their last results.</param>
+    public async Task<OverviewView> ReadAsync(bool verifies, CancellationToken cancellationToken)
+    {
+        var checking = health.CheckAsync(cancellationToken);
+        var lastBackup = backups.FindLastSuccessAsync(cancellationToken);
+        var refreshing = certificates.RefreshAsync(cancellationToken);
+        var counting = ReadPartAsync("the object counts", CountAsync, cancellationToken);
+        var listing = ReadPartAsync("the disks", token => ReadDisksAsync(verifies, token), cancellationToken);
+        var replicating = ReadPartAsync("the replication status", ListDestinationsAsync, cancellationToken);
+        var reviewing = ReadPartAsync(
+            "the stored policies and keys",
+            token => ReviewAccessAsync(verifies, token),
+            cancellationToken
+        );
+        var previewing = ReadPartAsync(
+            "what a restart would change",
+            token => preview.GetAsync(mayBeCached: !verifies, token),
+            cancellationToken
+        );
+        var probes = await checking;
+        var isServing = probes.Status != HealthStatus.Unhealthy && !drain.IsDraining;
+
+        // During an outage, the restart check would only repeat it, and its failure would outlast it.
+        var rehearsal =
+            verifies && isServing
+                ? await ReadPartAsync("the restart verdict", RehearseAsync, cancellationToken)
+                : default;
+        var cluster = monitor is null
+            ? default
+            : await ReadPartAsync("the cluster status", monitor.RefreshAsync, cancellationToken);
+        var peers = await ReadPartAsync(
+            "the other servers",
+            token => servers.ListPeersAsync(cluster.Value, token),
+            cancellationToken
+        );
+        var counts = await counting;
+        var space = await listing;
+        var destinations = await replicating;
+        var access = await reviewing;
+        var effects = await previewing;
+        await refreshing;
+
+        // A database that fails is one finding, however many parts need it.
+        var databaseError = counts.Error ?? destinations.Error;
+        string?[] errors = [cluster.Error, space.Error, isServing ? databaseError : null, peers.Error];
+        string?[] doubts = databaseError is null ? [access.Error, effects.Error, rehearsal.Error] : [];
+        KnownServer[] known = [servers.DescribeSelf(probes), .. peers.Value ?? []];
+        List<StatusFinding> found =
+        [
+            .. known.SelectMany(server => server.Findings),
+            .. cluster.Value?.Findings ?? [],
+            .. space.Value?.Findings ?? [],
+            .. counts.Value?.Findings ?? [],
+            .. destinations.Value?.SelectMany(status => ReplicationFindings.List(status, time.GetUtcNow())) ?? [],
+            .. access.Value ?? [],
+            .. DescribeRestart(effects.Value ?? RestartEffects.None),
+            .. errors.OfType<string>().Select(error => StatusKinds.StatusIncomplete.Create(error)),
+            .. doubts.OfType<string>().Select(doubt => StatusKinds.StatusUncertain.Create(doubt)),
+        ];
+        var redundancy = space.Value is { Disks: var disks }
+            ? RedundancySummary.Of(disks, cluster.Value, options)
+            : null;
+        if (!found.Exists(finding => finding.BlocksRestart) && redundancy?.ToFinding() is { } reduced)
+        {
+            found.Add(reduced);
+        }
+
+        var findings = FindingList.Merge(found);
+        return new OverviewView(
+            Judge(isServing, findings),
+            [.. findings.Where(finding => finding.IsProblem).Select(ToText)],
+            [.. findings.Where(finding => !finding.IsProblem).Select(ToText)],
+            DescribeServer(await lastBackup),
+            counts.Value?.Usage,
+            space.Value?.Capacity,
+            redundancy,
+            counts.Value?.Backlog ?? new BacklogSummary(PendingEvents: null, DeadLetters: null),
+            space.Value?.Disks,
+            cluster.Value,
+            destinations.Value is { Count: > 0 } statuses ? ReplicationSummary.Of(statuses) : null
+        )
+        {
+            Findings = findings,
+            Servers = known,
+            Restart = RestartSafety.Decide(findings, known.Length, cluster.Value, redundancy?.SpareNodes ?? 0),
+            Jobs = JobView.List(jobs),
+            Tiers = counts.Value?.Tiers,
+            RestartChanges = ListChanges(effects.Value),
+        };
+    }
+
+    private static string Judge(bool isServing, StatusFinding[] findings)
+    {
+        if (!isServing)
+        {
+            return "unavailable";
+        }
+
+        return Array.Exists(findings, finding => finding.IsProblem) ? "degraded" : OverviewView.Healthy;
+    }
+
+    private static DeclaredChange[]? ListChanges(RestartEffects? effects) =>
+        effects is { Changes.Length: > 0 } ? [.. effects.Changes.Take(FindingList.MaxPerCode)] : null;
+
+    private string ToText(StatusFinding finding) =>
+        finding.Servers.Length == 0 || finding.Servers.Contains(servers.OwnName, StringComparer.Ordinal)
+            ? finding.ToString()
+            : $"{string.Join(", ", finding.Servers)}: {finding}";
+
+    private IEnumerable<StatusFinding> DescribeRestart(RestartEffects effects) =>
+        effects
+            .Changes.Select(preview.Describe)
+            .Concat(effects.Warnings)
+            .Select(message => StatusKinds.RestartChangesDeclarations.Create(message).On(servers.OwnName));
+
+    private ServerSummary DescribeServer(DateTimeOffset? lastBackup) =>
+        new(
+            BuildInformation.Version,
+            (long)time.GetElapsedTime(_started).TotalSeconds,
+            options.Server.Region,
+            options.Storage.BackendName,
+            store.Metadata.Engine,
+            options.Server.IsReadOnly,
+            lastBackup,
+            checks.LastScrubbed
+        );
+
+    private async Task<(T? Value, string? Error)> ReadPartAsync<T>(
+        string name,
+        Func<CancellationToken, Task<T>> read,
+        CancellationToken cancellationToken
+    )
+        where T : class
+    {
+        using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var token = abandoned.Token;
+        try
+        {
+            // A failing disk can block the calling thread.
+            return (await Task.Run(() => read(token), token).WaitAsync(PartTimeout, time, token), null);
+        }
+        catch (Exception e) when (!cancellationToken.IsCancellationRequested)
+        {
+            await abandoned.CancelAsync();
+            var cause =
+                e is TimeoutException ? $"There was no response within {Durations.Format(PartTimeout)}." : e.Message;
+            return (null, $"Failed to read {name}: {cause}");
+        }
+    }
+
+    private async Task<StoreServers> RehearseAsync(CancellationToken cancellationToken)
+    {
+        await servers.RehearseAsync(cancellationToken);
+        return servers;
+    }
+
+    private async Task<StatusFinding[]> ReviewAccessAsync(bool verifies, CancellationToken cancellationToken)
+    {
+        var invalid = await policies.ListAsync(cancellationToken);
+        var expiring = await keys.ListAsync(mayBeCached: !verifies, cancellationToken);
+        return [.. invalid.Select(message => StatusKinds.PolicyInvalid.Create(message)), .. expiring];
+    }
+
+    private async Task<Counts> CountAsync(CancellationToken cancellationToken)
+    {
+        var counters = await store.Metadata.CountAllAsync(cancellationToken);
+        var events = await store.Metadata.CountEventsAsync(cancellationToken);
+        var views = await tiers.ListAsync(cancellationToken);
+        var used = views.Where(tier => !tier.Removable).Select(tier => tier.Name);
+        var findings = await ClaimedTiers.ListFindingsAsync(store.Metadata, used, cancellationToken);
+        if (events.DeadLetters > 0)
+        {
+            findings.Add(
+                StatusKinds.EventsUndelivered.Create(
+                    $"{RedundancyText.Count(events.DeadLetters, "event")} could not be delivered."
+                )
+            );
+        }
+
+        return new Counts(
+            new UsageSummary(counters.Buckets, counters.Objects, counters.Bytes),
+            new BacklogSummary(events.Events, events.DeadLetters),
+            views,
+            findings
+        );
+    }
+
+    private async Task<List<DestinationStatus>> ListDestinationsAsync(CancellationToken cancellationToken)
+    {
+        // A stale replica would miss recent tasks.
+        using var consistency = ReadConsistency.RequireLatest();
+        await hold.UpdateAsync(cancellationToken);
+        var statuses = new List<DestinationStatus>();
+        await foreach (var bucket in replication.EnumerateSourcesAsync(cancellationToken))
+        {
+            statuses.AddRange(await replication.ListAsync(bucket, TimeSpan.Zero, cancellationToken));
+        }
+
+        return statuses;
+    }
+
+    private async Task<Space> ReadDisksAsync(bool verifies, CancellationToken cancellationToken)
+    {
+        var view = await (
+            verifies ? reporter.VerifyQuicklyAsync(cancellationToken) : reporter.ReadAsync(cancellationToken)
+        );
+        var devices = view
+            .Disks.Where(disk => disk is { State: "active", Online: true })
+            .OrderByDescending(disk => disk.AvailableBytes)
+            .DistinctBy(disk => (disk.Node, disk.Device ?? disk.Path))
+            .ToList();
+        var total = devices.Exists(disk => disk.CapacityBytes is not null)
+            ? devices.Sum(disk => disk.CapacityBytes)
+            : null;
+        var available = devices.Exists(disk => disk.AvailableBytes is not null)
+            ? devices.Sum(disk => disk.AvailableBytes)
+            : null;
+        var metadata = store.Metadata.FreeBytes;
+        List<StatusFinding> findings =
+        [
+            .. view.Findings,
+            .. (view.MetadataNotes ?? []).Select(note => StatusKinds.MetadataCopyKept.Create(note)),
+        ];
+
+        // A pool subtracts the reserve and reports full disks itself. The health checks ignore other full disks, because reads still work.
+        if (store.Pool is null && (available = SubtractReserve(available, total)) == 0)
+        {
+            findings.Add(StatusKinds.StorageFull.Create("The object storage is full, so uploads fail."));
+        }
+
+        var writable = store.Pool is null ? available : StorageGauges.FindFreeBytes(store.Storage);
+        return new Space(view, new CapacitySummary(total, available, writable, metadata), findings);
+    }
+
+    private long? SubtractReserve(long? free, long? total) =>
+        free is { } bytes && total is { } size
+            ? Math.Max(0, bytes - DiskSpaceBudget.ReserveOf(size, options.Storage.MinFree))
+            : free;
+
+    private sealed record Counts(
+        UsageSummary Usage,
+        BacklogSummary Backlog,
+        TierView[] Tiers,
+        List<StatusFinding> Findings
+    );
+
+    private sealed record Space(DisksView Disks, CapacitySummary Capacity, List<StatusFinding> Findings);
+}

@@ -1,0 +1,44 @@
+using System.Text.Json.Serialization;
+using BleepStore.Cluster;
+using BleepStore.Common;
+
+namespace BleepStore.Admin.Status;
+
+/// <summary>What the status knows about one server of the store.</summary>
+/// <param name="Version">Null if the server has not reported its findings, which are then unknown.</param>
+/// <param name="Restart">The result of its latest restart check, or <see cref="Unknown"/>.</param>
+internal sealed record KnownServer(string Name, string? Version, string Restart)
+{
+    public const string Unknown = "unknown";
+
+    /// <summary>The server's own findings, or the reason why they are unknown.</summary>
+    [JsonIgnore]
+    public StatusFinding[] Findings { get; init; } = [];
+
+    public static KnownServer Of(string name, ServerReport report) =>
+        new(name, report.Version, report.Restart ?? Unknown)
+        {
+            Findings = [.. report.Findings.Select(finding => finding.On(name))],
+        };
+
+    public static KnownServer Of(ClusterNodeStatus node)
+    {
+        var name = node.Id.Length > 0 ? node.Id : node.Addr;
+        return node.Health switch
+        {
+            { Report: { } report } => Of(name, report),
+
+            // The cluster's findings say why the node does not respond.
+            null => new KnownServer(name, Version: null, Unknown),
+            _ => Without(
+                name,
+                StatusKinds.ServerUnknown,
+                "The node runs release 0.4.0 or earlier, so its warnings are unknown."
+            ),
+        };
+    }
+
+    /// <summary>Describes a server whose findings are unknown.</summary>
+    public static KnownServer Without(string name, StatusKind kind, string reason) =>
+        new(name, Version: null, Unknown) { Findings = [kind.Create(reason).On(name)] };
+}

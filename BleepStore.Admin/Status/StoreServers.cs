@@ -1,0 +1,81 @@
+using BleepStore.Admin.Live;
+using BleepStore.Admin.Observability.Health;
+using BleepStore.Cluster;
+using BleepStore.Cluster.Monitoring;
+using BleepStore.Common;
+using BleepStore.Configuration;
+using BleepStore.Provisioning.Restart;
+using BleepStore.Provisioning.Store;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace BleepStore.Admin.Status;
+
+/// <summary>Lists the servers of the store with their own findings, whichever way this kind of store shares them.</summary>
+internal sealed class StoreServers(
+    OpenedStore store,
+    BleepStoreOptions options,
+    ServerFindings findings,
+    TraceAddress? address = null,
+    ReportExchange? exchange = null,
+    RestartMonitor? restart = null,
+    ClusterMonitor? monitor = null
+)
+{
+    public string OwnName =>
+        address is null ? store.Cluster?.Id ?? Environment.MachineName : TraceAddress.NameOf(address.Own);
+
+    /// <summary>Describes this server, except for the declared changes of its last restart check. The caller has a newer preview of those.</summary>
+    public KnownServer DescribeSelf(HealthReport probes)
+    {
+        var report = findings.Describe(probes);
+        var current = Array.FindAll(report.Findings, finding =>
+            finding.Code != StatusKinds.RestartChangesDeclarations.Code
+        );
+        return KnownServer.Of(OwnName, report with { Findings = current });
+    }
+
+    /// <summary>Lists the other servers.</summary>
+    /// <param name="cluster">Null outside a cluster, or if its status could not be read.</param>
+    public async Task<KnownServer[]> ListPeersAsync(ClusterStatus? cluster, CancellationToken cancellationToken)
+    {
+        if (exchange is not null)
+        {
+            return await exchange.ListPeersAsync(cancellationToken);
+        }
+
+        return [.. cluster?.Nodes.Where(node => node.Id != OwnName).Select(KnownServer.Of) ?? []];
+    }
+
+    /// <summary>Runs a new restart check here and on each reachable cluster node, so that their findings reflect the files as they are now.</summary>
+    public async Task RehearseAsync(CancellationToken cancellationToken)
+    {
+        if (restart is not null && options.Observability.RestartCheck)
+        {
+            await Task.WhenAll(restart.CheckAsync(cancellationToken), RehearsePeersAsync(cancellationToken));
+        }
+    }
+
+    private async Task RehearsePeersAsync(CancellationToken cancellationToken)
+    {
+        if (store.Cluster is not { } cluster)
+        {
+            return;
+        }
+
+        var down = (monitor?.Latest?.Nodes ?? []).Where(node => !node.IsReachable).Select(node => node.Id).ToList();
+        var peers = await cluster.ListPeersAsync(cancellationToken);
+        await Task.WhenAll(peers.ExceptBy(down, peer => peer.Id, StringComparer.Ordinal).Select(RehearseOneAsync));
+
+        async Task RehearseOneAsync(ClusterPeer peer)
+        {
+            try
+            {
+                _ = await cluster.Health.RunRestartCheckAsync(peer, 2 * RestartMonitor.TimeLimit, cancellationToken);
+            }
+            catch (Exception e) when (e is HttpRequestException or IOException)
+            {
+                // The cluster status, which is read next, reports a node that does not respond.
+            }
+        }
+    }
+}

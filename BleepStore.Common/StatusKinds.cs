@@ -1,0 +1,512 @@
+using static BleepStore.Common.StatusAction;
+
+namespace BleepStore.Common;
+
+/// <summary>Every kind of finding, with its next action (ADR 68). A code is part of the admin API and of the metrics, so it never changes.</summary>
+internal static class StatusKinds
+{
+    private const string Critical = StatusFinding.Critical;
+    private const string Error = StatusFinding.Error;
+    private const string Warning = StatusFinding.Warning;
+
+    private static readonly List<StatusKind> Defined = [];
+
+    // The server.
+    public static readonly StatusKind ServerStopping = Define(
+        "server_stopping",
+        Critical,
+        Run("Start it again, and run", "status --wait"),
+        blocksRestart: true
+    );
+    public static readonly StatusKind MetadataUnavailable = Define(
+        "metadata_unavailable",
+        Critical,
+        Read("Make the database reachable, or restore the quorum.", "docs/reference/health-checks.md"),
+        check: "metadata",
+        blocksRestart: true
+    );
+    public static readonly StatusKind StorageUnavailable = Define(
+        "storage_unavailable",
+        Critical,
+        Read("Check the storage's mount, or its connection and credentials.", "docs/reference/health-checks.md"),
+        check: "storage",
+        blocksRestart: true
+    );
+    public static readonly StatusKind PeersUnreachable = Define(
+        "peers_unreachable",
+        Critical,
+        Read(
+            "Check its connections to their peer ports.",
+            "docs/operate/troubleshooting.md#a-cluster-node-does-not-become-ready"
+        ),
+        check: "peers",
+        blocksRestart: true
+    );
+    public static readonly StatusKind HealthCheckFailed = Define(
+        "health_check_failed",
+        Error,
+        Read("Find the cause in the server log.", "docs/operate/monitoring.md#logs"),
+        blocksRestart: true
+    );
+    public static readonly StatusKind StatusIncomplete = Define(
+        "status_incomplete",
+        Error,
+        Run("Fix the cause, and run", "status"),
+        blocksRestart: true
+    );
+    public static readonly StatusKind StatusUncertain = Define(
+        "status_uncertain",
+        Warning,
+        Run("Fix the cause, and run", "status")
+    );
+    public static readonly StatusKind MetadataNotWritable = Define(
+        "metadata_not_writable",
+        Error,
+        Read(
+            "Check that the database is reachable, is the primary, and is not read-only. A Raft cluster needs a quorum.",
+            "docs/reference/health-checks.md"
+        ),
+        check: "metadata_writes",
+        blocksRestart: true
+    );
+    public static readonly StatusKind MetadataChecksumsMissing = Define(
+        "metadata_checksums_missing",
+        Error,
+        Read(
+            "Fix the cause, and restart the server.",
+            "docs/reference/formats.md#adding-checksums-to-an-existing-file"
+        ),
+        check: "metadata_checksums"
+    );
+    public static readonly StatusKind MetadataDiskFull = Define(
+        "metadata_disk_full",
+        Error,
+        Read("Free some space, or lower storage.min_free.", "docs/operate/maintenance.md#full-disks"),
+        check: "metadata_disk"
+    );
+    public static readonly StatusKind MetadataDiskLow = Define(
+        "metadata_disk_low",
+        Warning,
+        Read("Expand the disk, or free some space.", "docs/operate/maintenance.md#full-disks")
+    );
+    public static readonly StatusKind StorageFull = Define(
+        "storage_full",
+        Error,
+        Read("Delete objects, add space or lower storage.min_free.", "docs/operate/maintenance.md#full-disks")
+    );
+    public static readonly StatusKind ClockSkewed = Define(
+        "clock_skewed",
+        Error,
+        Read("Synchronize all clocks with NTP.", "docs/reference/metadata-integrity.md#clocks"),
+        check: "clock"
+    );
+    public static readonly StatusKind InvariantViolated = Define(
+        "invariant_violated",
+        Error,
+        Read(
+            "Save the log entries with event ID 7800, report them, and restart the server.",
+            "docs/reference/health-checks.md"
+        ),
+        check: "invariants"
+    );
+    public static readonly StatusKind JobFailing = Define(
+        "job_failing",
+        Error,
+        Read("Fix the cause. The job tries again by itself.", "docs/reference/jobs.md#jobs"),
+        check: "jobs"
+    );
+    public static readonly StatusKind ObjectDataCorrupt = Define(
+        "object_data_corrupt",
+        Error,
+        Run("Restore or delete the objects that the log names, and run", "check --deep"),
+        check: "object_data"
+    );
+
+    // Restarts and settings.
+    public static readonly StatusKind RestartWouldFail = Define(
+        "restart_would_fail",
+        Error,
+        Read("Fix the cause before you restart the server.", "docs/reference/restart-check.md#steps"),
+        check: "restart",
+        blocksRestart: true
+    );
+    public static readonly StatusKind RestartPending = Define(
+        "restart_pending",
+        Warning,
+        Read("Restart the server, or undo the change.", "docs/reference/restart-check.md")
+    );
+    public static readonly StatusKind RestartUncertain = Define(
+        "restart_uncertain",
+        Warning,
+        Read("Review this before you restart the server.", "docs/reference/restart-check.md#limits")
+    );
+    public static readonly StatusKind RestartChangesDeclarations = Define(
+        "restart_changes_declarations",
+        Warning,
+        Read(
+            "Make the configuration file say what you want to keep.",
+            "docs/reference/declarations.md#marks-and-restarts"
+        )
+    );
+    public static readonly StatusKind SettingsDiffer = Define(
+        "settings_differ",
+        Error,
+        Read(
+            "Give every server the same values, and restart the servers that you change.",
+            "docs/reference/health-checks.md"
+        ),
+        check: "settings"
+    );
+    public static readonly StatusKind SettingsRollingOut = Define(
+        "settings_rolling_out",
+        Warning,
+        Read("Finish the rollout, so that every server has the same values.", "docs/reference/health-checks.md")
+    );
+    public static readonly StatusKind DeclarationsDeferred = Define(
+        "declarations_deferred",
+        Error,
+        Read("Restart all servers with the same configuration.", "docs/reference/declarations.md#rollouts"),
+        check: "configuration"
+    );
+    public static readonly StatusKind PolicyInvalid = Define(
+        "policy_invalid",
+        Warning,
+        Read("Store the corrected policy.", "docs/reference/iam.md#condition-values")
+    );
+
+    // Keys and certificates.
+    public static readonly StatusKind CertificateExpired = Define(
+        "certificate_expired",
+        Error,
+        Read("Renew it.", "docs/reference/health-checks.md#certificates"),
+        check: "certificates"
+    );
+    public static readonly StatusKind CertificateExpiring = Define(
+        "certificate_expiring",
+        Warning,
+        Read("Renew it.", "docs/reference/health-checks.md#certificates")
+    );
+    public static readonly StatusKind VaultCredentialExpiring = Define(
+        "vault_credential_expiring",
+        Warning,
+        Read("Replace it.", "docs/reference/key-services.md#logins")
+    );
+    public static readonly StatusKind AccessKeyExpiring = Define(
+        "access_key_expiring",
+        Warning,
+        Run("Give its clients a new key if they still need access, and then run", "user key delete {0} --account {1}")
+    );
+    public static readonly StatusKind DeclaredKeyExpiring = Define(
+        "declared_key_expiring",
+        Warning,
+        Read(
+            "Replace the key or change its expires_at in the file that declares it, and apply that file.",
+            "docs/reference/declarations.md#identities"
+        )
+    );
+    public static readonly StatusKind UserAccessExpiring = Define(
+        "user_access_expiring",
+        Warning,
+        Run(
+            "Give its clients a new key if they still need access, and then run",
+            "user delete {0} --force --account {1}"
+        )
+    );
+    public static readonly StatusKind KeyServiceFailing = Define(
+        "key_service_failing",
+        Error,
+        Read(
+            "Restore the server's access to the key, and do not restart it until then.",
+            "docs/reference/key-services.md#revocation-and-outages"
+        ),
+        check: "key_service",
+        blocksRestart: true
+    );
+    public static readonly StatusKind RootKeyUnprotected = Define(
+        "root_key_unprotected",
+        Error,
+        Run("Run", "key protect"),
+        check: "key_service"
+    );
+
+    // Backups, events, tiers and moves.
+    public static readonly StatusKind BackupFailed = Define(
+        "backup_failed",
+        Error,
+        Run("Fix the cause that the server log gives, and run", "backup"),
+        check: "backup"
+    );
+    public static readonly StatusKind BackupOverdue = Define(
+        "backup_overdue",
+        Error,
+        Run("Run", "backup"),
+        check: "backup"
+    );
+    public static readonly StatusKind EventsPaused = Define(
+        "events_paused",
+        Error,
+        Read("Make the event target reachable.", "docs/operate/troubleshooting.md#events-do-not-arrive"),
+        check: "queue"
+    );
+    public static readonly StatusKind EventsUndelivered = Define(
+        "events_undelivered",
+        Warning,
+        Run("Fix the event target, and run", "events redrive")
+    );
+    public static readonly StatusKind TierUnavailable = Define(
+        "tier_unavailable",
+        Error,
+        Read(
+            "Fix the cause. The server checks the tier again by itself.",
+            "docs/reference/tiering.md#ownership-and-outages"
+        ),
+        check: "tiers"
+    );
+    public static readonly StatusKind TierArchived = Define(
+        "tier_archived",
+        Error,
+        Run("Restore them at the provider. To list them, run", "check --tiers"),
+        check: "tiers"
+    );
+    public static readonly StatusKind TierUnchecked = Define("tier_unchecked", Warning, Run("Run", "check --tiers"));
+    public static readonly StatusKind StoreHeldBack = Define(
+        "store_held_back",
+        Error,
+        Run("If it replaces the original, stop the original and run", "storage claim --all"),
+        check: "storage_ownership"
+    );
+    public static readonly StatusKind OwnershipMismatch = Define(
+        "ownership_mismatch",
+        Error,
+        Read(
+            "Run 'bleepstore storage status' for the cause. Run 'bleepstore storage claim' only if you want to keep this metadata.",
+            "docs/operate/disaster-recovery.md#resolve-an-ownership-mismatch"
+        ),
+        check: "storage_ownership"
+    );
+    public static readonly StatusKind SecondServer = Define(
+        "second_server",
+        Error,
+        Read("Stop one of the servers. The log names the other one.", "docs/deploy/stateless.md"),
+        check: "single_server",
+        blocksRestart: true
+    );
+    public static readonly StatusKind ConversionUnconfirmed = Define(
+        "conversion_unconfirmed",
+        Error,
+        Run("Check the converted store, and run", "cluster conversion confirm"),
+        check: "conversion"
+    );
+
+    // Replication.
+    public static readonly StatusKind ReplicationDiffers = Define(
+        "replication_differs",
+        Error,
+        Read("Recover the writes that you need before you resync.", "docs/operate/move.md#recover-later-writes")
+    );
+    public static readonly StatusKind ReplicationUnverified = Define(
+        "replication_unverified",
+        Warning,
+        Run("Run", "replication verify {0}")
+    );
+    public static readonly StatusKind ReplicationPaused = Define(
+        "replication_paused",
+        Warning,
+        Run("If this store should replicate, run", "replication resume {0}")
+    );
+    public static readonly StatusKind ReplicationFailing = Define(
+        "replication_failing",
+        Warning,
+        Run("Fix the cause, and run", "replication resume {0}")
+    );
+    public static readonly StatusKind ReplicationBehind = Define(
+        "replication_behind",
+        Warning,
+        Run("To follow the backlog, run", "replication status {0} --wait")
+    );
+    public static readonly StatusKind ReplicationKeysDiffer = Define(
+        "replication_keys_differ",
+        Warning,
+        Run("To see why, run", "replication differences {0}")
+    );
+
+    // The disk pool.
+    public static readonly StatusKind BlobsLost = Define(
+        "blobs_lost",
+        Critical,
+        Read(
+            "Check that all disks are mounted before you restore the objects.",
+            "docs/operate/disaster-recovery.md#recover-from-missing-storage"
+        ),
+        check: "disks",
+        blocksRestart: true
+    );
+    public static readonly StatusKind BlobsUnreadable = Define(
+        "blobs_unreadable",
+        Critical,
+        Read("Bring back the offline disks or nodes.", "docs/operate/troubleshooting.md#the-disk-pool-is-degraded"),
+        check: "disks",
+        blocksRestart: true
+    );
+    public static readonly StatusKind DiskOffline = Define(
+        "disk_offline",
+        Error,
+        Run(
+            "Bring the disk or its node back. If its drive is lost, mount an empty one at its path, and run",
+            "disk replace {0}"
+        ),
+        check: "disks",
+        blocksRestart: true
+    );
+    public static readonly StatusKind DiskReadOnly = Define(
+        "disk_read_only",
+        Error,
+        Read("Repair its file system, or replace the disk.", "docs/operate/disks.md#replace-a-failed-disk"),
+        check: "disks",
+        blocksRestart: true
+    );
+    public static readonly StatusKind DiskFull = Define(
+        "disk_full",
+        Error,
+        Read("Add a disk, or delete objects.", "docs/operate/disks.md#add-a-disk"),
+        check: "disks"
+    );
+    public static readonly StatusKind DiskUnusable = Define(
+        "disk_unusable",
+        Error,
+        Read("Check the disks' mounts and storage.disks.", "docs/operate/troubleshooting.md#the-disk-pool-is-degraded"),
+        check: "disks",
+        blocksRestart: true
+    );
+    public static readonly StatusKind RedundancyReduced = Define(
+        "redundancy_reduced",
+        Error,
+        Run("Keep all servers running, and wait for the repair with", "status --wait"),
+        check: "disks",
+        blocksRestart: true
+    );
+    public static readonly StatusKind RedundancyUnverified = Define(
+        "redundancy_unverified",
+        Error,
+        Run("Keep all servers running, and wait for the result with", "status --wait"),
+        blocksRestart: true
+    );
+    public static readonly StatusKind RepairBlocked = Define(
+        "repair_blocked",
+        Error,
+        Read("Give the repair the disks or nodes that it needs.", "docs/operate/repair.md#repair"),
+        blocksRestart: true
+    );
+    public static readonly StatusKind CodeUnavailable = Define(
+        "code_unavailable",
+        Error,
+        Read("Add disks, or change storage.code.", "docs/operate/disks.md#change-the-code"),
+        check: "disks"
+    );
+    public static readonly StatusKind CodeHeld = Define(
+        "code_held",
+        Warning,
+        Read("Check storage.code on every node.", "docs/operate/disks.md#change-the-code")
+    );
+    public static readonly StatusKind MetadataSnapshotFailing = Define(
+        "metadata_snapshot_failing",
+        Error,
+        Read("Bring back the offline disks, or free some space.", "docs/reference/metadata-log.md#when-the-log-fails"),
+        check: "metadata_snapshot",
+        blocksRestart: true
+    );
+    public static readonly StatusKind MetadataCopyKept = Define(
+        "metadata_copy_kept",
+        Warning,
+        Read("Restore or delete that copy.", "docs/operate/metadata-recovery.md#kept-metadata")
+    );
+
+    // Other servers.
+    public static readonly StatusKind QuorumLost = Define(
+        "quorum_lost",
+        Critical,
+        Read(
+            "Start the unreachable nodes, or make the database reachable.",
+            "docs/operate/cluster-recovery.md#node-failures"
+        ),
+        check: "metadata",
+        blocksRestart: true
+    );
+    public static readonly StatusKind NodeUnreachable = Define(
+        "node_unreachable",
+        Error,
+        Read("Start the node, or replace it if it is lost.", "docs/operate/cluster-recovery.md#node-failures"),
+        check: "cluster",
+        blocksRestart: true
+    );
+    public static readonly StatusKind NodeNotReady = Define(
+        "node_not_ready",
+        Error,
+        Run("Keep all nodes running, and wait with", "status --wait"),
+        blocksRestart: true
+    );
+    public static readonly StatusKind NodeNotMember = Define(
+        "node_not_member",
+        Error,
+        Read("Add it again if it does not rejoin.", "docs/operate/cluster.md#adding-and-removing-nodes"),
+        blocksRestart: true
+    );
+    public static readonly StatusKind NodeCannotRejoin = Define(
+        "node_cannot_rejoin",
+        Warning,
+        Read("Add the other nodes to its cluster.peers, and restart it.", "docs/deploy/cluster.md#setup")
+    );
+    public static readonly StatusKind NodeDrained = Define(
+        "node_drained",
+        Warning,
+        Run("To finish its removal, run", "cluster remove {0}")
+    );
+    public static readonly StatusKind EtcdUnsafe = Define(
+        "etcd_unsafe",
+        Warning,
+        Read("Upgrade etcd.", "docs/reference/etcd.md")
+    );
+    public static readonly StatusKind ServerUnresponsive = Define(
+        "server_unresponsive",
+        Error,
+        Read("Start it again, or wait until the other servers evict it.", "docs/deploy/stateless.md"),
+        blocksRestart: true
+    );
+    public static readonly StatusKind ServerUnconfirmed = Define(
+        "server_unconfirmed",
+        Warning,
+        Run("Wait for it with", "status --wait"),
+        blocksRestart: true
+    );
+    public static readonly StatusKind ServerUnknown = Define(
+        "server_unknown",
+        Warning,
+        Read("Query it with --url, or upgrade it.", "docs/operate/upgrading.md")
+    );
+    public static readonly StatusKind OlderReleaseProblem = Define(
+        "older_release_problem",
+        Error,
+        Read("Fix it before you upgrade that server.", "docs/reference/health-checks.md"),
+        blocksRestart: true
+    );
+    public static readonly StatusKind OlderReleaseWarning = Define(
+        "older_release_warning",
+        Warning,
+        Read("Review it before you upgrade that server.", "docs/operate/upgrading.md")
+    );
+
+    public static IReadOnlyList<StatusKind> All => Defined;
+
+    private static StatusKind Define(
+        string code,
+        string severity,
+        StatusAction action,
+        string? check = null,
+        bool blocksRestart = false
+    )
+    {
+        var kind = new StatusKind(code, severity, action, check, blocksRestart);
+        Defined.Add(kind);
+        return kind;
+    }
+}

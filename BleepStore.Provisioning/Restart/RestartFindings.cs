@@ -1,0 +1,31 @@
+using BleepStore.Common;
+
+namespace BleepStore.Provisioning.Restart;
+
+/// <summary>Derives the findings of a restart check.</summary>
+internal static class RestartFindings
+{
+    public static IEnumerable<StatusFinding> List(RestartReport report) =>
+        [
+            .. report.Failures.Select(DescribeFailure),
+            .. DescribePending(report.PendingSettings),
+            .. report.Warnings.Select(warning => DescribeWarning(report, warning)),
+            .. report.Effects.Select(effect => StatusKinds.RestartChangesDeclarations.Create(effect)),
+        ];
+
+    private static StatusFinding DescribeFailure(RestartFailure failure)
+    {
+        var finding = StatusKinds.RestartWouldFail.Create(failure.Message);
+        return finding with { Action = finding.Action with { Text = failure.Action } };
+    }
+
+    private static StatusFinding[] DescribePending(string[] settings) =>
+        settings.Length == 0
+            ? []
+            : [StatusKinds.RestartPending.Create($"These settings await a restart: {string.Join(", ", settings)}.")];
+
+    private static StatusFinding DescribeWarning(RestartReport report, string warning) =>
+        Array.Find(report.Expiries, expiry => expiry.ToWarning() == warning) is { } expiring
+            ? StatusKinds.VaultCredentialExpiring.Create(expiring.Describe())
+            : StatusKinds.RestartUncertain.Create(warning);
+}

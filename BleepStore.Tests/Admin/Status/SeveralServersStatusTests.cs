@@ -1,0 +1,132 @@
+using System.Collections.Immutable;
+using BleepStore.Api.CommandLine;
+using BleepStore.Maintenance.Presence;
+using BleepStore.Metadata.Records;
+using BleepStore.Tests.Cluster;
+using BleepStore.Tests.Maintenance.Ownership;
+using BleepStore.Tests.Metadata.Servers;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Servers;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace BleepStore.Tests.Admin.Status;
+
+/// <summary>Any server gives the status of all servers, and <c>status --wait</c> paces a rolling restart.</summary>
+[Slow]
+public sealed class SeveralServersStatusTests
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task The_wait_outlasts_a_server_that_has_not_started_and_ignores_a_failed_backup()
+    {
+        var port = TestPorts.Allocate();
+        await using var output = new StringWriter();
+        string[] wait = ["status", "--wait", "--url", $"http://127.0.0.1:{port}"];
+        var environment = new Dictionary<string, string>();
+        (await CommandLineApp.RunAsync([.. wait, "--timeout", "100ms"], environment, output, output)).ShouldBe(1);
+        var waiting = CommandLineApp.RunAsync(wait, environment, output, output);
+
+        await using var server = await TestServer.StartAsync(options =>
+        {
+            options.Set("server.admin_port", $"{port}");
+            options.ConfigureServices = services => services.AddSingleton<IHealthCondition>(new FailedBackup());
+        });
+
+        (await waiting.WaitAsync(TestTimeout.Limit, Token)).ShouldBe(0, output.ToString());
+        output.ToString().ShouldMatch("(?s)did not become safe.*DEGRADED.*Restart +Safe, but");
+    }
+
+    [Fact]
+    public async Task A_cluster_node_reports_the_findings_and_the_absence_of_another()
+    {
+        await using var cluster = new InProcessCluster(count: 3);
+        TestServerOptions? onDisk = null;
+        Array.ForEach(cluster.Nodes, node => node.Configure = options => options.HasRestartCheck = true);
+        cluster.Nodes[1].Configure += options => onDisk = options;
+        await cluster.StartAsync();
+        var first = cluster.Nodes[0];
+        (await first.RunSuccessfullyAsync("status", "--wait", "--timeout", "30s")).ShouldMatch(
+            "Restart +Safe, one server at a time. Restart check: ok"
+        );
+
+        onDisk!.Set("cluster.secret", "a-mistyped-secret-of-this-test-cluster-0123");
+        var view = await first.Server.ReadOverviewAsync();
+        view.Findings!.Single(finding => finding.Code == "restart_would_fail").Servers.ShouldBe(["n1"]);
+        view.Restart!.IsSafe.ShouldBeFalse();
+        onDisk.Set("cluster.secret", InProcessCluster.Secret);
+
+        await cluster.Nodes[2].StopAsync();
+        (await first.Server.WaitForFindingAsync(StatusKinds.NodeUnreachable)).Servers.ShouldBe(["n2"]);
+        view = await first.Server.ReadOverviewAsync();
+        view.Servers!.Single(server => server.Name == "n2").Version.ShouldBeNull();
+        view.Restart!.IsSafe.ShouldBeFalse();
+        await StatusProbe.ShouldCureAsync(() => first.Server, StatusKinds.NodeUnreachable, cluster.Nodes[2].StartAsync);
+        await cluster.Nodes[2].RunSuccessfullyAsync("status", "--wait", "--timeout", "30s");
+    }
+
+    [Fact]
+    public async Task Stateless_servers_share_their_findings_and_show_what_is_unknown()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var postgres = await PostgresServer.StartAsync(isDurable: false, Token);
+        await using var provider = await TestServer.StartAsync(_ => { });
+        await using var first = new TestDeployment(directory.Path);
+        await first.UseProviderAsync(provider);
+        first.Settings["metadata.engine"] = "postgres";
+        first.Settings["metadata.postgres.connection_string"] = postgres.ConnectionString;
+        first.Settings["encryption.root_key_file"] = directory.Join("root.key");
+        await File.WriteAllTextAsync(directory.Join("root.key"), new string('a', 64), Token);
+        await using var second = first.At(directory.Path);
+        second.Settings["lifecycle.enabled"] = "false";
+        first.Configure = options =>
+            options.ConfigureServices = services => services.AddSingleton<IHealthCondition>(new FailedBackup());
+        var disguise = new Disguise();
+        second.Configure = options =>
+            options.ConfigureServices = services =>
+                services.AddSingleton<IHealthCondition>(new FailedBackup()).AddSingleton<IHeartbeatPart>(disguise);
+        await first.StartAsync();
+        await second.StartAsync();
+
+        await first.Server.WaitForFindingsAsync(found =>
+            found.Any(finding => finding is { Code: "backup_failed", Servers.Length: 2 })
+            && found.Any(finding => finding.Code == "settings_rolling_out")
+        );
+        (await second.RunSuccessfullyAsync("status", "--wait", "--timeout", "30s")).ShouldMatch(
+            "Restart +Safe, one server at a time"
+        );
+
+        disguise.IsOlder = true;
+        (await first.Server.WaitForFindingAsync(StatusKinds.ServerUnknown)).BlocksRestart.ShouldBeFalse();
+
+        disguise.IsSilent = true;
+        (await first.Server.WaitForFindingAsync(StatusKinds.ServerUnresponsive)).BlocksRestart.ShouldBeTrue();
+    }
+
+    /// <summary>Makes a server's heartbeats look like those of release 0.4.0, or keeps them from arriving.</summary>
+    private sealed class Disguise : IHeartbeatPart
+    {
+        public bool IsOlder { get; set; }
+
+        public bool IsSilent { get; set; }
+
+        public ServerRecord AddTo(ServerRecord heartbeat)
+        {
+            if (IsSilent)
+            {
+                throw new IOException("The heartbeat was lost.");
+            }
+
+            return IsOlder ? heartbeat with { Report = null } : heartbeat;
+        }
+
+        public void Observe(ServerRecord own, ImmutableArray<ServerRecord> peers) { }
+    }
+
+    private sealed class FailedBackup : IHealthCondition
+    {
+        public string Name => "example";
+
+        public IEnumerable<StatusFinding> ListFindings() => [StatusKinds.BackupFailed.Create("The backup failed.")];
+    }
+}

@@ -1,0 +1,79 @@
+using System.Text.Json;
+using BleepStore.Admin.Routes;
+using BleepStore.Api.CommandLine;
+using BleepStore.Cli.Connection;
+using BleepStore.Tests.Support.Servers;
+using BleepStore.Transfer.Backups;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace BleepStore.Tests.Admin.Status;
+
+/// <summary>Acts as an operator who knows only <c>bleepstore status</c> and the actions that it gives.</summary>
+internal static class StatusProbe
+{
+    public static async Task<(int ExitCode, string Output)> RunCommandAsync(
+        this TestServer server,
+        params string[] arguments
+    )
+    {
+        await using var output = new StringWriter();
+        string[] line = [.. arguments, "--url", server.AdminEndpoint!.AbsoluteUri];
+
+        // An operator's configuration names the same backup target as the server's.
+        var environment = new Dictionary<string, string>();
+        if (server.Services.GetRequiredService<BackupOptions>().Target is { } target)
+        {
+            environment["BLEEPSTORE__BACKUP__TARGET"] = target;
+        }
+
+        var exitCode = await CommandLineApp.RunAsync(line, environment, output, output);
+        return (exitCode, output.ToString());
+    }
+
+    /// <summary>Runs <c>status --json</c>, and requires that its exit code agrees with its findings.</summary>
+    public static async Task<OverviewView> ReadOverviewAsync(this TestServer server)
+    {
+        var (exitCode, output) = await server.RunCommandAsync("status", "--json");
+        output.ShouldStartWith("{");
+        var view = JsonSerializer.Deserialize(output, ClientJson.Default.OverviewView)!;
+        exitCode.ShouldBe(view.Findings!.Any(finding => finding.IsProblem) ? 1 : 0, output);
+        return view;
+    }
+
+    public static async Task<StatusFinding> WaitForFindingAsync(this TestServer server, StatusKind kind)
+    {
+        var findings = await server.WaitForFindingsAsync(found => found.Any(finding => finding.Code == kind.Code));
+        return findings.First(finding => finding.Code == kind.Code);
+    }
+
+    public static async Task<StatusFinding[]> WaitForFindingsAsync(
+        this TestServer server,
+        Func<StatusFinding[], bool> isExpected
+    )
+    {
+        StatusFinding[] findings = [];
+        var failure = await Record.ExceptionAsync(() =>
+            TestTimeout.UntilAsync(async () => isExpected(findings = (await server.ReadOverviewAsync()).Findings!))
+        );
+        failure.ShouldBeNull($"The last findings were: {string.Join<StatusFinding>('\n', findings)}");
+        return findings;
+    }
+
+    /// <summary>Waits for a finding, performs its action, and requires that the finding and all problems end.</summary>
+    /// <param name="server">Returns the running server, which the manual step may replace.</param>
+    /// <param name="manualStep">What the action's text asks for, apart from its command.</param>
+    public static async Task ShouldCureAsync(Func<TestServer> server, StatusKind kind, Func<Task>? manualStep = null)
+    {
+        var finding = await server().WaitForFindingAsync(kind);
+        (await server().RunCommandAsync("status")).Output.ShouldContain(finding.Action.Text);
+
+        await (manualStep?.Invoke() ?? Task.CompletedTask);
+        if (finding.Action.Command is { } command)
+        {
+            var (exitCode, output) = await server().RunCommandAsync(command);
+            exitCode.ShouldBe(0, output);
+        }
+
+        await server().WaitForFindingsAsync(found => !found.Any(left => left.IsProblem || left.Code == kind.Code));
+    }
+}
