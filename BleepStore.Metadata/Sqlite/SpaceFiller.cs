@@ -41,10 +41,18 @@ internal sealed class SpaceFiller : IDisposable
         }
 
         var mark = new byte[sizeof(ulong)];
-        using var opened = File.OpenHandle(path);
-        return RandomAccess.Read(opened, mark, 0) == mark.Length
-            && BinaryPrimitives.ReadUInt64LittleEndian(mark) == inode
-            && allocated >= sizeBytes;
+        try
+        {
+            using var opened = File.OpenHandle(path);
+            return RandomAccess.Read(opened, mark, 0) == mark.Length
+                && BinaryPrimitives.ReadUInt64LittleEndian(mark) == inode
+                && allocated >= sizeBytes;
+        }
+        catch (UnauthorizedAccessException)
+        {
+            // The file holds no data and can still be deleted, so it must not stop a start.
+            return false;
+        }
     }
 
     /// <summary>Starts filling an existing file.</summary>

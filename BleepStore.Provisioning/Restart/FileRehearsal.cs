@@ -1,7 +1,6 @@
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
 using BleepStore.Metadata.Files;
-using BleepStore.Metadata.Sqlite;
 using BleepStore.Provisioning.Store;
 using BleepStore.Storage;
 using BleepStore.Storage.Local;
@@ -119,10 +118,6 @@ internal sealed class FileRehearsal(RestartSubject server, BleepStoreOptions opt
         {
             RequireDatabase(options.Metadata.DatabaseFile.Path);
             RequireFile(Path.Join(options.Metadata.Directory, MetadataFiles.LockName));
-
-            // Whether startup opens the reserve depends on the state of that file.
-            var reserve = Path.Join(options.Metadata.Directory, SpaceReserve.FileName);
-            Warn("the server might not start", () => FileOwners.RequireWritable(reserve));
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using BleepStore.Metadata.Sqlite;
 using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Cluster;
@@ -123,6 +124,29 @@ public sealed class UnreadableDiskTests
         {
             await RunAsync("chmod", "700", home.Join(name));
         }
+    }
+
+    [Fact]
+    public async Task An_unreadable_space_reserve_does_not_fail_the_start()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "The server opens the reserve only on Linux.");
+        TestRequirement.Program("setpriv", "util-linux");
+        using var home = new TemporaryDirectory();
+        await RunAsync("chmod", "777", home.Path);
+        var size = new SqliteMetadataOptions { Path = home.Path }.ReserveBytes;
+        await File.WriteAllBytesAsync(home.Join("reserve"), new byte[size], Token);
+        await RunAsync("chmod", "000", home.Join("reserve"));
+        var options = new ServerProcessOptions
+        {
+            DataDirectory = home.Path,
+            Launcher = Unprivileged,
+            Executable = await FindUsableServerAsync(home.Join("server")),
+            Environment = new Dictionary<string, string?> { ["HOME"] = home.Path },
+        };
+
+        await using var server = await ServerProcess.StartAsync(options, Token);
+
+        new FileInfo(home.Join("reserve")).Length.ShouldBe(size);
     }
 
     private static Dictionary<string, string?> SettingsOf(TemporaryDirectory home, string[] disks) =>
