@@ -139,10 +139,11 @@ internal sealed class StatusCommand(CommandBuilder cli)
 
     private static string[] ListObstacles(OverviewView view) => view.Restart?.Obstacles ?? view.Problems;
 
-    // Wrong credentials and a wrong address do not end by themselves.
+    // Wrong credentials and a wrong address do not end by themselves. A starting server fails the proof until it has written its runtime file.
     private static bool MayPass(CommandException error) =>
         error.InnerException
             is OperationCanceledException
+                or IOException
                 or HttpRequestException { StatusCode: null or >= HttpStatusCode.InternalServerError };
 
     private static CommandException NoStatus(AdminClient client) =>

@@ -223,6 +223,38 @@ public sealed class LocalCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task A_wait_continues_after_a_failed_proof()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        var port = ((IPEndPoint)listener.LocalEndpoint).Port;
+        RuntimeRecord record;
+        await using (await StartAsync("a"))
+        {
+            record = RuntimeFiles.List(Variables).ShouldHaveSingleItem().Record with { AdminPort = port };
+        }
+
+        await using var stale = RuntimeFiles.Create(Runtime, record);
+        var command = RunAsync($"status --wait --config {FileOf("a")}");
+
+        // The command looks for its server once, and then again in each round.
+        for (var attempt = 0; attempt < 3 && !command.IsCompleted; attempt++)
+        {
+            var accept = listener.AcceptTcpClientAsync(Token).AsTask();
+            if (await Task.WhenAny(accept, command) == accept)
+            {
+                (await accept).Dispose();
+            }
+        }
+
+        listener.Stop();
+        await using var restarted = await StartAsync("a");
+        var (exitCode, output) = await command;
+        exitCode.ShouldBe(0, output);
+        output.ShouldContain("waiting: The process at");
+    }
+
+    [Fact]
     public async Task A_waiting_command_follows_a_restart()
     {
         var port = TestPorts.Allocate();
