@@ -29,7 +29,6 @@ internal sealed partial class SettingsAgreement(
     private Dictionary<long, string[]> _differences = [];
     private bool _sendsHashes;
     private volatile string? _problem;
-    private volatile string? _warning;
     private volatile StatusFinding? _finding;
 
     public string Name => CheckName;
@@ -37,9 +36,6 @@ internal sealed partial class SettingsAgreement(
     public IEnumerable<StatusFinding> ListFindings() => _finding is { } finding ? [finding] : [];
 
     public string? FindProblem() => _problem;
-
-    /// <summary>Describes a difference that a rollout can still explain.</summary>
-    public string[] ListWarnings() => _warning is { } warning ? [warning] : [];
 
     public ServerRecord AddTo(ServerRecord heartbeat)
     {
@@ -80,7 +76,6 @@ internal sealed partial class SettingsAgreement(
         var kind = isLasting ? StatusKinds.SettingsDiffer : StatusKinds.SettingsRollingOut;
         _finding = text.Length > 0 ? kind.Create(text) : null;
         _problem = problem;
-        _warning = text.Length > 0 && !isLasting ? $"{text} This is expected during a rollout." : null;
     }
 
     private static string Abbreviate(string[] names, int limit) =>

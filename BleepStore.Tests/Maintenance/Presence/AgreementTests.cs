@@ -122,12 +122,12 @@ public sealed class AgreementTests : StoreTest<ObservedEngine>
         await using var running = await StartAsync("a", $"server: {{admin_token_file: '{files.Join("a")}'}}");
         await using var restarted = await StartAsync("b", $"server: {{admin_token_file: '{files.Join("b")}'}}");
         await RunAsync(TimeSpan.FromSeconds(9));
-        running.Settings.ListWarnings().ShouldHaveSingleItem().ShouldContain("node b: server.admin_token.");
+        running.Settings.ListFindings().ShouldHaveSingleItem().Message.ShouldContain("node b: server.admin_token.");
 
         File.Copy(files.Join("b"), files.Join("a"), overwrite: true);
         await RunAsync(TimeSpan.FromSeconds(9));
 
-        _running.ShouldAllBe(server => server.Settings.ListWarnings().Length == 0);
+        _running.ShouldAllBe(server => !server.Settings.ListFindings().Any());
     }
 
     [Fact]
@@ -154,7 +154,7 @@ public sealed class AgreementTests : StoreTest<ObservedEngine>
         await RunAsync(RolloutWatch.QuietTime - TimeSpan.FromMinutes(1));
 
         _running.ShouldAllBe(server => server.Settings.FindProblem() == null);
-        first.Settings.ListWarnings().ShouldHaveSingleItem().ShouldContain("node b: server.compatibility.");
+        first.Settings.ListFindings().ShouldHaveSingleItem().Message.ShouldContain("node b: server.compatibility.");
 
         await RunAsync(TimeSpan.FromSeconds(70));
         third.Settings.FindProblem().ShouldNotBeNull().ShouldContain("node b: server.compatibility.");
@@ -163,7 +163,7 @@ public sealed class AgreementTests : StoreTest<ObservedEngine>
 
         await StopAsync(odd);
         await RunAsync(TimeSpan.FromSeconds(6));
-        (first.Settings.FindProblem(), first.Settings.ListWarnings().Length).ShouldBe((null, 0));
+        (first.Settings.FindProblem(), first.Settings.ListFindings().Count()).ShouldBe((null, 0));
         (await ReadAsync(first)).ShouldAllBe(server => server.SettingHashes == null);
     }
 
@@ -228,7 +228,7 @@ public sealed class AgreementTests : StoreTest<ObservedEngine>
 
         await RunAsync(RolloutWatch.QuietTime + TimeSpan.FromSeconds(30));
 
-        (other.Settings.FindProblem(), other.Settings.ListWarnings().Length).ShouldBe((null, 0));
+        (other.Settings.FindProblem(), other.Settings.ListFindings().Count()).ShouldBe((null, 0));
         (other.Jobs.List().Single().Health, other.Jobs.List().Single().IsUnattended).ShouldBe(
             (JobHealth.Standby, false)
         );
