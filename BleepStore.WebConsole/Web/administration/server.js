@@ -48,7 +48,7 @@ export function checks({ admin, signal }) {
       }),
       job({
         title: 'Consistency check',
-        text: 'Checks that metadata and object data are consistent (fsck).',
+        text: 'Checks that metadata and object data are consistent.',
         ...of('fsck', view => view),
         signal,
         ended: () => 'Not run since startup.',
