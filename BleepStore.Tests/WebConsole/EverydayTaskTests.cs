@@ -265,6 +265,22 @@ public sealed class EverydayTaskTests(ConsoleFixture fixture) : ConsoleTest(fixt
         await CheckPageAsync("banner");
     }
 
+    [Fact]
+    public async Task The_first_page_shows_a_problem_that_fails_no_health_check()
+    {
+        const string Body = """
+            {"servers":[{"name":"n1"},{"name":"n2"}],"findings":[{"severity":"error","servers":["n2"],"message":"Its backup has failed."}]}
+            """;
+        await Page.RouteAsync("**/admin/overview*", route =>
+            route.FulfillAsync(new() { ContentType = "application/json", Body = Body })
+        );
+
+        await SignInAsync("#/buckets");
+
+        var banner = Page.GetByRole(AriaRole.Region, new() { Name = "Server problem" });
+        await banner.GetByText("n2: Its backup has failed.").WaitForAsync();
+    }
+
     private Task<string> ValueAsync(string label) =>
         Dialog.GetByRole(AriaRole.Textbox, new() { Name = label, Exact = true }).InputValueAsync();
 

@@ -110,7 +110,7 @@ function open(session) {
       ),
       account(session),
     ),
-    h('div', { class: 'content' }, session.has('server') && healthBanner(), main),
+    h('div', { class: 'content' }, session.has('server') && healthBanner(session), main),
     tray(),
   );
   document.body.replaceChildren(shell);

@@ -3,6 +3,7 @@ import { h, icon } from '../lib/dom.js';
 import { bytes, count, date, duration, number } from '../lib/format.js';
 import { href } from '../lib/router.js';
 import { facts, group } from '../panels/panels.js';
+import { findingsOf } from './banner.js';
 import { capacity, figures, live, lookOf, verdict } from './overview.js';
 
 const HEALTH = {
@@ -38,15 +39,9 @@ function findings(title, all, look, namesServers) {
   return all.length > 0 && group(title, h('ul', { class: `messages ${look}` }, all.map(item)));
 }
 
-// Behind a load balancer during an upgrade, a server of release 0.4.0 can respond. It sends only texts.
-const fromTexts = ({ problems, warnings }) => [
-  ...problems.map(message => ({ severity: 'error', servers: [], message })),
-  ...warnings.map(message => ({ severity: 'warning', servers: [], message })),
-];
-
 function render(overview) {
   const { server, redundancy, backlog, disks, cluster } = overview;
-  const all = overview.findings ?? fromTexts(overview),
+  const all = findingsOf(overview),
     problems = all.filter(finding => finding.severity !== 'warning'),
     warnings = all.filter(finding => finding.severity === 'warning'),
     namesServers = overview.servers?.length > 1;
