@@ -75,13 +75,22 @@ internal sealed class CommandBuilder(
         IEnumerable<Symbol> symbols,
         Option<string?> url,
         Func<ParseResult, ServerTarget, CancellationToken, Task<int>> action
-    ) => Create(name, description, [.. symbols, url, .. _common.All], async (parsed, cancellationToken) =>
+    ) => CreateSearching(name, description, symbols, url, async (parsed, cancellationToken) =>
         {
             var target = await FindTargetAsync(parsed, url, errors, cancellationToken);
             return await action(parsed, target, cancellationToken);
         });
 
-    /// <summary>Finds the server of a command that <see cref="CreateConnected"/> has created. A restarted server must be found again.</summary>
+    /// <summary>Creates a command like <see cref="CreateConnected"/> whose action finds the server itself, which may not run yet.</summary>
+    public Command CreateSearching(
+        string name,
+        string description,
+        IEnumerable<Symbol> symbols,
+        Option<string?> url,
+        Func<ParseResult, CancellationToken, Task<int>> action
+    ) => Create(name, description, [.. symbols, url, .. _common.All], action);
+
+    /// <summary>Finds the server of a command that <see cref="CreateSearching"/> has created. A restarted server must be found again.</summary>
     public Task<ServerTarget> FindTargetAsync(
         ParseResult parsed,
         Option<string?> url,

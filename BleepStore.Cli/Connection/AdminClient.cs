@@ -212,12 +212,15 @@ internal sealed class AdminClient(
             using (response)
             {
                 var text = await response.Content.ReadAsStringAsync(cancellationToken);
-                var message =
-                    response.Content.Headers.ContentType?.MediaType != "application/xml"
-                        ? AddAdvice(GetErrorMessage(text))
-                    : text.Contains(ListenerProtocol.TlsRequired, StringComparison.Ordinal)
-                        ? $"{_server} requires TLS. Pass the server's --config file, or an https:// address with --url."
-                    : $"{_server} responded like an S3 port. This command needs the admin port (server.admin_port, 9001 by default).";
+                var message = response.Content.Headers.ContentType?.MediaType switch
+                {
+                    "application/xml" when text.Contains(ListenerProtocol.TlsRequired, StringComparison.Ordinal) =>
+                        $"{_server} requires TLS. Pass the server's --config file, or an https:// address with --url.",
+                    "application/xml" =>
+                        $"{_server} responded like an S3 port. This command needs the admin port (server.admin_port, 9001 by default).",
+                    "text/html" => $"{_server} responded with a web page, as a proxy does, and not like the admin API.",
+                    _ => AddAdvice(GetErrorMessage(text)),
+                };
                 throw new CommandException(
                     ExitCodes.Failure,
                     $"Request failed ({(int)response.StatusCode}): {message}",

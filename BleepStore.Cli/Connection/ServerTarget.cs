@@ -10,6 +10,9 @@ namespace BleepStore.Cli.Connection;
 /// <summary>The server that a command talks to: the one at <c>--url</c>, else the one with a matching runtime file, else the configured one.</summary>
 internal sealed class ServerTarget
 {
+    public const string NotFound =
+        "No running server with this configuration was found on this host. Check that it runs, and use its user or root.";
+
     private readonly string? _url;
     private readonly BleepStoreOptions? _configured;
     private ConfigurationException? _configurationError;
@@ -54,9 +57,10 @@ internal sealed class ServerTarget
 
         BleepStoreOptions? configured = null;
         ConfigurationException? error = null;
+        var reads = new ConfigurationReads();
         try
         {
-            configured = CommonOptions.Load(file, environment, flags, errors);
+            configured = reads.Record(() => CommonOptions.Load(file, environment, flags, errors));
         }
         catch (ConfigurationException e) when (file is not "")
         {
@@ -68,7 +72,7 @@ internal sealed class ServerTarget
             var selector = new ServerSelector(file, flags, environment, configured);
             var local = await LocalServer.FindAsync(selector, environment, cancellationToken);
             return local is null && error is not null
-                ? throw error
+                ? throw Explain(error, reads)
                 : new ServerTarget(configured, url: null, local) { _configurationError = error };
         }
         catch (CommandException e) when (configured is not null)
@@ -120,6 +124,12 @@ internal sealed class ServerTarget
     [SuppressMessage("Reliability", "CA2000", Justification = "The outer handler owns the inner one.")]
     public HttpMessageHandler CreateS3Handler(TextWriter warnings) =>
         new WarningPrinter(Local?.CreateS3Handler() ?? ServerConnection.CreateHandler(Options.Server), warnings);
+
+    // The service's variables and secret files are not the operator's, so their absence does not show that the configuration is wrong.
+    private static ConfigurationException Explain(ConfigurationException error, ConfigurationReads reads) =>
+        error.MissingVariables.IsEmpty && reads.MissingSecrets.Count == 0
+            ? error
+            : new ConfigurationException([.. error.Lines, NotFound]) { NeedsRunningServer = true };
 
     private async Task CheckAsync(Uri server, CancellationToken cancellationToken)
     {

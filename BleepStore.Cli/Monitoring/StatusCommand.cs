@@ -6,6 +6,7 @@ using BleepStore.Cli.Clustering;
 using BleepStore.Cli.Connection;
 using BleepStore.Cli.Disks;
 using BleepStore.Common;
+using BleepStore.Configuration;
 using BleepStore.Configuration.Values;
 using BleepStore.Provisioning.Startup;
 
@@ -36,7 +37,7 @@ internal sealed class StatusCommand(CommandBuilder cli)
     };
 
     public Command Create() =>
-        cli.CreateConnected(
+        cli.CreateSearching(
             "status",
             "Show what needs attention on any server, and what to do. Exit with code 1 if there is a problem.",
             [_json, _jobs, _wait, _timeout],
@@ -135,6 +136,10 @@ internal sealed class StatusCommand(CommandBuilder cli)
         {
             return (null, [e.Message]);
         }
+        catch (ConfigurationException e) when (e.NeedsRunningServer)
+        {
+            return (null, [ServerTarget.NotFound]);
+        }
     }
 
     private static string[] ListObstacles(OverviewView view) => view.Restart?.Obstacles ?? view.Problems;
@@ -152,13 +157,13 @@ internal sealed class StatusCommand(CommandBuilder cli)
             $"{client.Server} does not report a status. Check that it is the admin port, and that the server runs this release."
         );
 
-    private async Task<int> RunAsync(ParseResult parsed, ServerTarget target, CancellationToken cancellationToken)
+    private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         var waits = parsed.GetValue(_wait);
         var timeout = ClusterStatusCommand.ParseTimeout(parsed.GetValue(_timeout), waits);
         var (view, json, server) = waits
             ? await WaitAsync(parsed, timeout, cancellationToken)
-            : await QueryOnceAsync(target, cancellationToken);
+            : await QueryOnceAsync(parsed, cancellationToken);
         await cli.PrintAsync(parsed.GetValue(_json) ? json : StatusScreen.Format(view, server));
         if (parsed.GetValue(_jobs) && !parsed.GetValue(_json))
         {
@@ -175,8 +180,9 @@ internal sealed class StatusCommand(CommandBuilder cli)
         return waits || view.Health == OverviewView.Healthy ? ExitCodes.Success : ExitCodes.Failure;
     }
 
-    private async Task<Response> QueryOnceAsync(ServerTarget target, CancellationToken cancellationToken)
+    private async Task<Response> QueryOnceAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
+        var target = await cli.FindTargetAsync(parsed, cli.AdminUrl, cli.Errors, cancellationToken);
         using var client = await target.ConnectAsync(cli.Errors, cancellationToken);
         return await QueryAsync(client, verifies: true, cancellationToken);
     }

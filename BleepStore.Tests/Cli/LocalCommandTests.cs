@@ -9,6 +9,9 @@ using BleepStore.S3.Wire.Protocol;
 using BleepStore.Tests.EndToEnd.Clients;
 using BleepStore.Tests.Support.Processes;
 using BleepStore.Tests.Support.Servers;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Cli;
@@ -271,6 +274,46 @@ public sealed class LocalCommandTests : IDisposable
             await using var restarted = await StartAsync("a", options => options.Set("server.admin_port", $"{port}"));
             (await client.SendAsync("GET", "/admin/users", body: null, Token)).ShouldContain("users");
         }
+    }
+
+    [Theory]
+    [InlineData("auth: {secret_key: '${ONLY_THE_SERVICE_HAS_IT:?}'}")]
+    [InlineData("auth: {secret_key_file: /run/credentials/absent.service/secret}")]
+    public async Task A_stopped_server_is_awaited_although_only_the_service_has_its_secrets(string configuration)
+    {
+        await File.WriteAllTextAsync(FileOf("a"), configuration, Token);
+
+        var (exitCode, output) = await RunAsync($"status --config {FileOf("a")}");
+        exitCode.ShouldBe(ExitCodes.Usage, output);
+        output.ShouldContain(ServerTarget.NotFound);
+
+        (exitCode, output) = await RunAsync($"status --wait --timeout 1s --config {FileOf("a")}");
+        exitCode.ShouldBe(ExitCodes.Failure, output);
+        output.ShouldContain("did not become safe");
+
+        await File.WriteAllTextAsync(FileOf("a"), "server: [", Token);
+        (await RunAsync($"status --wait --config {FileOf("a")}")).ExitCode.ShouldBe(ExitCodes.Usage);
+    }
+
+    [Fact]
+    public async Task The_error_page_of_a_proxy_is_not_printed()
+    {
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0));
+        await using var proxy = builder.Build();
+        proxy.Run(context =>
+        {
+            context.Response.StatusCode = StatusCodes.Status502BadGateway;
+            context.Response.ContentType = "text/html";
+            return context.Response.WriteAsync("<html>Bad Gateway</html>", Token);
+        });
+        await proxy.StartAsync(Token);
+
+        var (exitCode, output) = await RunAsync($"status --url {proxy.Urls.Single()}");
+
+        exitCode.ShouldBe(ExitCodes.Failure, output);
+        output.ShouldContain("(502)");
+        output.ShouldNotContain("<html>");
     }
 
     [Fact]
