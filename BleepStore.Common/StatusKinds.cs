@@ -21,7 +21,10 @@ internal static class StatusKinds
     public static readonly StatusKind MetadataUnavailable = Define(
         "metadata_unavailable",
         Critical,
-        Read("Make the database reachable, or restore the quorum.", "docs/reference/health-checks.md"),
+        Read(
+            "Make the database reachable, or restore the quorum. Put a changed password in its secret file, or else in the configuration and restart.",
+            "docs/reference/health-checks.md"
+        ),
         check: "metadata",
         blocksRestart: true
     );

@@ -55,9 +55,14 @@ internal sealed class OverviewReader(
     private readonly long _started = time.GetTimestamp();
 
     /// <summary>Reads the status.</summary>
-    /// <param name="verifies">True to verify the disks and to run the restart check first, instead of relying on their last results.</param>
+    /// <param name="verifies">True to verify the disks and tiers and to run the restart check first, instead of relying on their last results.</param>
     public async Task<OverviewView> ReadAsync(bool verifies, CancellationToken cancellationToken)
     {
+        if (verifies)
+        {
+            await StoreStartup.CheckTiersAsync(store.Tiers, cancellationToken);
+        }
+
         var checking = health.CheckAsync(cancellationToken);
         var lastBackup = backups.FindLastSuccessAsync(cancellationToken);
         var refreshing = certificates.RefreshAsync(cancellationToken);
@@ -138,7 +143,7 @@ internal sealed class OverviewReader(
         )
         {
             Findings = findings,
-            Servers = known,
+            Servers = isServing ? known : [.. known.Select(server => server.WithoutPassedRestart())],
             Restart = RestartSafety.Decide(findings, known.Length, cluster.Value, redundancy?.SpareNodes ?? 0),
             Jobs = JobView.List(jobs),
             Tiers = counts.Value?.Tiers,

@@ -1,6 +1,7 @@
 using System.Text.Json.Serialization;
 using BleepStore.Cluster;
 using BleepStore.Common;
+using BleepStore.Provisioning.Restart;
 
 namespace BleepStore.Admin.Status;
 
@@ -37,6 +38,9 @@ internal sealed record KnownServer(string Name, string? Version, string Restart)
             ),
         };
     }
+
+    /// <summary>Forgets a restart check that has passed. No check runs during an outage, so it dates from before.</summary>
+    public KnownServer WithoutPassedRestart() => Restart == RestartReport.Ok ? this with { Restart = Unknown } : this;
 
     /// <summary>Describes a server whose findings are unknown.</summary>
     public static KnownServer Without(string name, StatusKind kind, string reason) =>

@@ -8,7 +8,7 @@ internal static class RestartFindings
     public static IEnumerable<StatusFinding> List(RestartReport report) =>
         [
             .. report.Failures.Select(DescribeFailure),
-            .. DescribePending(report.PendingSettings),
+            .. DescribePending(report),
             .. report.Warnings.Select(warning => DescribeWarning(report, warning)),
             .. report.Effects.Select(effect => StatusKinds.RestartChangesDeclarations.Create(effect)),
         ];
@@ -19,10 +19,21 @@ internal static class RestartFindings
         return finding with { Action = finding.Action with { Text = failure.Action } };
     }
 
-    private static StatusFinding[] DescribePending(string[] settings) =>
-        settings.Length == 0
-            ? []
-            : [StatusKinds.RestartPending.Create($"These settings await a restart: {string.Join(", ", settings)}.")];
+    private static StatusFinding[] DescribePending(RestartReport report)
+    {
+        if (report.PendingSettings.Length == 0)
+        {
+            return [];
+        }
+
+        var keys = string.Join(", ", report.PendingSettings);
+        var finding = StatusKinds.RestartPending.Create($"These settings await a restart: {keys}.");
+        var held = finding.Action with
+        {
+            Text = "Undo the change, or restart only after 'bleepstore restart check' passes.",
+        };
+        return [report.Failures.Length == 0 ? finding : finding with { Action = held }];
+    }
 
     private static StatusFinding DescribeWarning(RestartReport report, string warning) =>
         Array.Find(report.Expiries, expiry => expiry.ToWarning() == warning) is { } expiring

@@ -458,8 +458,8 @@ internal sealed class StoreStartup(
         }
     }
 
-    // A responsive tier is healthy from the first request on. A slow one does not hold up startup.
-    private static async Task CheckTiersAsync(StorageTiers tiers, CancellationToken cancellationToken) =>
+    /// <summary>Updates the state of each responsive tier. A slow one holds up neither startup nor the status.</summary>
+    public static async Task CheckTiersAsync(StorageTiers tiers, CancellationToken cancellationToken) =>
         await Task.WhenAll(tiers.All.Select(tier => tier.CheckAsync(cancellationToken)))
             .WaitAsync(TierWait, TimeProvider.System, cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -6,7 +6,6 @@ using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
-using BleepStore.Storage.Tiers;
 using BleepStore.Tests.Admin.Disks;
 using BleepStore.Tests.Cluster;
 using BleepStore.Tests.Maintenance.Ownership;
@@ -69,6 +68,18 @@ public sealed class BreakageTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_pending_setting_does_not_advise_a_restart_that_would_fail()
+    {
+        await _store.StartAsync();
+        _onDisk.Set("server.domains", "s3.example.com");
+        File.Move(Path.Join(_store.Home, "root.key"), _directory.Join("key"));
+
+        var pending = await _store.Server.WaitForFindingAsync(StatusKinds.RestartPending);
+
+        pending.Action.Text.ShouldContain("restart only after");
+    }
+
+    [Fact]
     public async Task A_KMS_key_gets_other_material()
     {
         const string Setting = "encryption.kms.keys.0.material";
@@ -105,8 +116,11 @@ public sealed class BreakageTests : IAsyncDisposable
     public async Task The_storage_is_unmounted()
     {
         await _store.StartAsync();
+        (await _store.Server.ReadOverviewAsync()).Servers!.Single().Restart.ShouldBe("ok");
         Directory.Move(_store.Objects, _directory.Join("pulled"));
 
+        await TestTimeout.UntilAsync(async () => (await _store.Server.ReadOverviewAsync()).Health == "unavailable");
+        (await _store.Server.ReadOverviewAsync()).Servers!.Single().Restart.ShouldNotBe("ok");
         await ShouldCureAsync(StatusKinds.StorageUnavailable, () =>
             Directory.Move(_directory.Join("pulled"), _store.Objects)
         );
@@ -249,15 +263,14 @@ public sealed class BreakageTests : IAsyncDisposable
         _store.Configure += options => options.AddLocalTier("cold", "STANDARD_IA", path);
         await _store.StartAsync();
         await PutInTierAsync("key");
-        var tier = _store.Server.Services.GetRequiredService<StorageTiers>().All[0];
-        Directory.Move(path, path + "-pulled");
-        await tier.CheckAsync(Token);
 
-        await ShouldCureAsync(StatusKinds.TierUnavailable, async () =>
-        {
-            Directory.Move(path + "-pulled", path);
-            await tier.CheckAsync(Token);
-        });
+        Directory.Move(path, path + "-pulled");
+        var broken = await _store.Server.ReadOverviewAsync();
+        Directory.Move(path + "-pulled", path);
+        var cured = await _store.Server.ReadOverviewAsync();
+
+        broken.Findings!.ShouldContain(finding => finding.Code == StatusKinds.TierUnavailable.Code);
+        cured.Problems.ShouldBeEmpty();
     }
 
     [Fact]
