@@ -126,7 +126,9 @@ internal static class ReplicationSteps
                 var staysDeleted = version.IsDeleteMarker
                     ? latest is not { IsDeleteMarker: false }
                     : isNewest && latest is null;
-                var deletion = transaction.QueueDeletion(bucket, destination, version, time, staysDeleted);
+                var deletion = StaysHere(destination, version, origin)
+                    ? null
+                    : transaction.QueueDeletion(bucket, destination, version, time, staysDeleted);
                 last = isNewest ? deletion : last;
             }
 
@@ -380,7 +382,10 @@ internal static class ReplicationSteps
             : ReplicationState.With(version, copy with { IsStale = true });
     }
 
-    // The deletion of a replica goes nowhere, even if the replica itself was sent on.
+    // A replica's deletion neither returns to its sender, whose data a cleanup here must not destroy, nor passes through this bucket.
+    private static bool StaysHere(ReplicationDestination destination, ObjectRecord deleted, string? origin) =>
+        deleted.Replication is { IsReplica: true } && (origin is not null || destination.IsSourceOf(deleted));
+
     private static ReplicationTask? QueueDeletion(
         this IMetadataTransaction transaction,
         BucketRecord bucket,
@@ -391,8 +396,7 @@ internal static class ReplicationSteps
     )
     {
         if (
-            version.Replication is not { IsReplica: false } state
-            || state.Find(destination.Id) is not { } copy
+            version.Replication?.Find(destination.Id) is not { } copy
             || (destination.Match(version) ?? destination.AsDisabled().Match(version))
                 is not { ReplicatesDeletes: true }
         )

@@ -72,6 +72,26 @@ public sealed class ReplicaRefillTests
         (await source.Root.S3TextAsync("GET", $"/{Bucket}/key?tagging")).ShouldNotContain("newer");
     }
 
+    [Theory]
+    [InlineData("third", 0)]
+    [InlineData(Bucket, 1)]
+    public async Task A_deletion_follows_a_replica_that_was_sent_on_but_not_to_its_sender(string destination, int left)
+    {
+        const string deletes = "<DeleteReplication><Status>Enabled</Status></DeleteReplication>";
+        await using var source = await StartAsync(_ => { }, "copy", "third");
+        await source.PutRulesAsync(Rule());
+        var id = await source.PutAsync("key");
+        await source.DrainAsync();
+        await source.Root.S3Async("PUT", "/copy?replication", Document(Rule(destination, more: deletes)));
+        await source.RunAsync(0, "backfill", "copy", "--replicas", "--wait");
+        (await ListAsync(source, destination)).Length.ShouldBe(1);
+
+        await source.Server.Client.DeleteObjectAsync("copy", "key", id, Token);
+        await source.RunAsync(0, "status", "--wait");
+
+        ((await source.Server.Client.ListVersionsAsync(destination, Token)).Versions?.Count ?? 0).ShouldBe(left);
+    }
+
     private static Task<PutObjectTaggingResponse> TagAsync(ReplicationSource source, string versionId, string value) =>
         source.Server.Client.PutObjectTaggingAsync(
             new()
