@@ -72,7 +72,11 @@ internal sealed class BleepStoreBucket(
     {
         if (await sources.FindAsync(job, delivery.Token) is { IsDeleteMarker: false } version)
         {
-            await UpdateAsync(job, await DescribeAsync(job with { Version = version }, delivery), delivery);
+            // An SSE-C version was never sent, and the destination would reject its description at every attempt.
+            if (version.Encryption?.Mode != EncryptionMode.SseC)
+            {
+                await UpdateAsync(job, await DescribeAsync(job with { Version = version }, delivery), delivery);
+            }
         }
         else if (job.WasDeleted)
         {

@@ -255,6 +255,25 @@ public sealed class PlainS3DestinationTests(SitesFixture sites) : IClassFixture<
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_recheck_of_a_version_with_a_customer_key_succeeds_and_sends_nothing(bool isPlain)
+    {
+        var link = await sites.LinkAsync(change: isPlain ? AsPlain : null);
+        var id = await link.PutAsync("k", "secret", put =>
+        {
+            put.ServerSideEncryptionCustomerMethod = ServerSideEncryptionCustomerMethod.AES256;
+            put.ServerSideEncryptionCustomerProvidedKey = Convert.ToBase64String(new byte[32]);
+        });
+        var destination = await link.OpenAsync();
+
+        var result = await destination.RecheckAsync(await link.JobAsync("k", id), Token);
+
+        result.Outcome.ShouldBe(DeliveryOutcome.Done, result.Reason);
+        (await link.ListAsync()).ShouldBeEmpty();
+    }
+
+    [Theory]
     [InlineData("text/x-source", "value", true)]
     [InlineData("text/x-other", "value", false)]
     [InlineData("text/x-source", "other", false)]

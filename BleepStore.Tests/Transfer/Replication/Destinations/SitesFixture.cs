@@ -27,7 +27,9 @@ public sealed class SitesFixture : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        Home = await TestServer.StartAsync(options => options.AddUser("tenant", "secret-of-the-tenant"));
+        Home = await TestServer.StartAsync(options =>
+            options.AddUser("tenant", "secret-of-the-tenant").Set("encryption.allow_customer_keys_over_http", "true")
+        );
         Away = await TestServer.StartAsync(options => options.IsDurable = true);
     }
 
