@@ -113,6 +113,7 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
                         or DirectoryNotFoundException
                         or FileNotFoundException
                         or UnauthorizedAccessException
+                        or ObjectDisposedException
             )
         {
             // Other errors can come from the content, which is not the tier's fault.

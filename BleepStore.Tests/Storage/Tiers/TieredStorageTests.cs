@@ -1,4 +1,6 @@
 using BleepStore.Storage;
+using BleepStore.Storage.FileSystem;
+using BleepStore.Storage.Local;
 using BleepStore.Storage.Memory;
 using BleepStore.Storage.Tiers;
 using BleepStore.Tests.Support.Servers;
@@ -42,6 +44,22 @@ public sealed class TieredStorageTests : ObjectStorageContract
         await Should.ThrowAsync<StorageUnavailableException>(async () => await Storage.OpenAsync(blob, 0, 1, Token));
         await Should.ThrowAsync<StorageUnavailableException>(async () => await Storage.DeleteAsync(blob, Token));
         await Storage.CheckHealthAsync(Token);
+    }
+
+    [Fact]
+    public async Task A_write_to_a_tier_whose_connection_was_closed_is_an_outage()
+    {
+        using var directory = new TemporaryDirectory();
+        var root = StorageRoot.Open(new PhysicalFileSystem(), directory.Path);
+        root.Claim(new string('a', 32), boot: 7);
+        var closed = new LocalObjectStorage(root);
+        await closed.DisposeAsync();
+        _cold.Blobs = closed;
+        var address = new BlobAddress("b", "k", new BlobId(0, 7, 1)) { Tier = "cold" };
+
+        await Should.ThrowAsync<StorageUnavailableException>(async () =>
+            await Storage.WriteAsync(address, new TestSource(600), 600, Token)
+        );
     }
 
     private protected override ValueTask<IObjectStorage> CreateAsync() =>
