@@ -21,6 +21,9 @@ internal sealed class CommandBuilder(
 
     public IReadOnlyDictionary<string, string> Environment => environment;
 
+    /// <summary>The clock for the times that commands sign and store, and for their polls.</summary>
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
     public TextWriter Output => output;
 
     public TextWriter Errors => errors;

@@ -32,8 +32,9 @@ internal static class CommandLineApp
         IReadOnlyDictionary<string, string> environment,
         TextWriter output,
         TextWriter errors,
-        Func<string?>? readAnswer = null
-    ) => await RunUntilStoppedAsync(arguments, environment, output, errors, readAnswer, CancellationToken.None);
+        Func<string?>? readAnswer = null,
+        TimeProvider? time = null
+    ) => await RunUntilStoppedAsync(arguments, environment, output, errors, readAnswer, CancellationToken.None, time);
 
     /// <inheritdoc cref="RunAsync"/>
     /// <param name="stop">Has the same effect as SIGTERM.</param>
@@ -43,7 +44,8 @@ internal static class CommandLineApp
         TextWriter output,
         TextWriter errors,
         Func<string?>? readAnswer,
-        CancellationToken stop
+        CancellationToken stop,
+        TimeProvider? time = null
     )
     {
         if (arguments is [CheckoutOption, var checkout, .. var others])
@@ -57,7 +59,11 @@ internal static class CommandLineApp
 
         await using var safeOutput = new TerminalWriter(output);
         await using var safeErrors = new TerminalWriter(errors);
-        var root = BuildRoot(new CommandBuilder(environment, safeOutput, safeErrors, readAnswer));
+        var cli = new CommandBuilder(environment, safeOutput, safeErrors, readAnswer)
+        {
+            Time = time ?? TimeProvider.System,
+        };
+        var root = BuildRoot(cli);
         var parsed = root.Parse(ServerCommand.TrimProgramName(arguments));
         if (UsageErrors.Find(parsed) is { } error)
         {

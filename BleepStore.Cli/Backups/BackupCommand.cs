@@ -70,7 +70,7 @@ internal static class BackupCommand
                 store.Storage,
                 new ReaderRegistry(),
                 FindRootKey(options, environment),
-                TimeProvider.System
+                arguments.Time
             )
             {
                 Location = BackupLocations.LocationOf(options),

@@ -26,7 +26,8 @@ internal sealed record BackupArguments(
     string? Url,
     bool IsJson,
     BackupSettings Settings,
-    Func<S3Access> Access
+    Func<S3Access> Access,
+    TimeProvider Time
 )
 {
     public Task<ServerTarget> FindServerAsync(
@@ -347,7 +348,8 @@ internal sealed class BackupCommands(CommandBuilder cli)
                     region,
                     Find(parsed, _managedIdentity) || settings is { UseManagedIdentity: true },
                     cli.Environment
-                )
+                ),
+            cli.Time
         );
     }
 

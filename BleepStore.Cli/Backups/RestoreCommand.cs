@@ -112,7 +112,7 @@ internal static class RestoreCommand
                     destination.Metadata,
                     destination.Storage,
                     tiers.Tiers,
-                    TimeProvider.System
+                    arguments.Time
                 )
                 {
                     ConfiguredTiers = [.. options.Tiers.Select(tier => tier.Definition)],

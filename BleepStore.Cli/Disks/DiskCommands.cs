@@ -149,7 +149,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
             poll++
         )
         {
-            await Task.Delay(poll == 0 ? TimeSpan.Zero : PollInterval, cancellationToken);
+            await Task.Delay(poll == 0 ? TimeSpan.Zero : PollInterval, cli.Time, cancellationToken);
             (view, json) = await VerifyAsync(client, cancellationToken);
         }
 
@@ -323,7 +323,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
         var stall = new StalledRepair();
         try
         {
-            for (; ; await Task.Delay(PollInterval, limit.Token))
+            for (; ; await Task.Delay(PollInterval, cli.Time, limit.Token))
             {
                 string[] lines;
                 try

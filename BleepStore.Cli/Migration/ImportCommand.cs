@@ -124,10 +124,10 @@ internal sealed class ImportCommand(CommandBuilder cli)
             options.Server.Region,
             new BasicAWSCredentials(options.Auth.AccessKey, options.Auth.SecretKey),
             targetHandler,
-            TimeProvider.System
+            cli.Time
         );
         var progress = new ImportProgress(cli.Errors);
-        using var run = new ImportRun(source, target, settings, progress, TimeProvider.System);
+        using var run = new ImportRun(source, target, settings, progress, cli.Time);
         try
         {
             var buckets = bucket is null ? await run.ListBucketsAsync(signals.Stop) : [bucket];
@@ -284,7 +284,7 @@ internal sealed class ImportCommand(CommandBuilder cli)
                 string.IsNullOrWhiteSpace(access.Region) ? "us-east-1" : access.Region,
                 credentials,
                 handler,
-                TimeProvider.System
+                cli.Time
             );
         }
         catch (BackupTargetException e)

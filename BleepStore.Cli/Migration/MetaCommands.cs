@@ -117,7 +117,7 @@ internal sealed class MetaCommands(CommandBuilder cli)
                 count = await new MetadataExport(
                     snapshot,
                     new ExportSettings(sections, rootKey) { KeepsWrappedSecrets = hasCredentials }
-                ).WriteAsync(buffered, TimeProvider.System.GetUtcNow(), cancellationToken);
+                ).WriteAsync(buffered, cli.Time.GetUtcNow(), cancellationToken);
                 await buffered.FlushAsync(cancellationToken);
                 DurableFile.Sync(file.SafeFileHandle, unfinished);
             }

@@ -212,7 +212,7 @@ internal sealed class StatusCommand(CommandBuilder cli)
                 }
 
                 reported = obstacles;
-                await Task.Delay(PollInterval, limit.Token);
+                await Task.Delay(PollInterval, cli.Time, limit.Token);
             }
         }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)

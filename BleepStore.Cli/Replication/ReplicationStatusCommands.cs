@@ -197,7 +197,7 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
 
             try
             {
-                await Task.Delay(PollInterval, limit.Token);
+                await Task.Delay(PollInterval, cli.Time, limit.Token);
                 json = await client.SendAsync(HttpMethods.Get, path, body: null, limit.Token);
                 problem = null;
             }
