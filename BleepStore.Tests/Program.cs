@@ -1,5 +1,6 @@
 using System.Globalization;
 using BleepStore.Tests.Cluster.Faults;
+using BleepStore.Tests.Faults.Lifetime;
 using BleepStore.Tests.Faults.Operators;
 using BleepStore.Tests.Metadata.Simulation.Clusters;
 using BleepStore.Tests.S3.Mutation;
@@ -44,6 +45,7 @@ internal static class Program
             [MutantWorker.Word, .. var testClasses] => new MutantWorker(testClasses).RunAsync(Console.In),
             [ClusterFaultRun.Word, .. var arguments] => ClusterFaultRun.Of(arguments).RunAsync(Console.Out),
             [SimulationWorker.Word, .. var arguments] => SimulationWorker.RunAsync(arguments, Console.Out),
+            [LifetimeWorker.Word, .. var arguments] => LifetimeWorker.RunAsync(arguments, Console.Out),
             [OperatorFaultRun.Word, var seed, var seconds] => OperatorFaultRun.RunAsync(
                 int.Parse(seed, CultureInfo.InvariantCulture),
                 TimeSpan.FromSeconds(int.Parse(seconds, CultureInfo.InvariantCulture)),

@@ -34,6 +34,14 @@ internal sealed class TestDeployment(string home) : IAsyncDisposable
     /// <summary>Environment variables for the server.</summary>
     public Dictionary<string, string> Variables { get; } = [];
 
+    /// <summary>Environment variables for the commands.</summary>
+    public Dictionary<string, string> CommandVariables { get; } = [];
+
+    /// <summary>The clock of the server and of the commands.</summary>
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    public bool IsRunning => _server is not null;
+
     /// <summary>Adjusts the options at each start.</summary>
     public Action<TestServerOptions>? Configure { get; set; }
 
@@ -75,6 +83,7 @@ internal sealed class TestDeployment(string home) : IAsyncDisposable
         _server = await TestServer.StartAsync(options =>
         {
             options.DataDirectory = home;
+            options.Time = Time;
             foreach (var (name, value) in Variables)
             {
                 options.Variables[name] = value;
@@ -166,8 +175,13 @@ internal sealed class TestDeployment(string home) : IAsyncDisposable
         environment.TryAdd("BLEEPSTORE__METADATA__SQLITE__PATH", Database);
         environment.TryAdd("BLEEPSTORE__STORAGE__LOCAL__ROOT_DIR", Objects);
         environment["BLEEPSTORE__SERVER__ADMIN_PORT"] = _server is null ? "off" : $"{_server.AdminEndpoint!.Port}";
+        foreach (var (name, value) in CommandVariables)
+        {
+            environment[name] = value;
+        }
+
         await using var output = new StringWriter();
-        return (await CommandLineApp.RunAsync(arguments, environment, output, output), output.ToString());
+        return (await CommandLineApp.RunAsync(arguments, environment, output, output, time: Time), output.ToString());
     }
 
     public async Task<string> RunSuccessfullyAsync(params string[] arguments)
