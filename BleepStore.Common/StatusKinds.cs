@@ -414,14 +414,17 @@ internal static class StatusKinds
     public static readonly StatusKind MetadataSnapshotFailing = Define(
         "metadata_snapshot_failing",
         Error,
-        Read("Bring back the offline disks, or free some space.", "docs/reference/metadata-log.md#when-the-log-fails"),
+        Read(
+            "Bring back the offline disks, or free some space.",
+            "docs/reference/metadata-integrity.md#when-the-log-fails"
+        ),
         check: "metadata_snapshot",
         blocksRestart: true
     );
     public static readonly StatusKind MetadataCopyKept = Define(
         "metadata_copy_kept",
         Warning,
-        Read("Restore or delete that copy.", "docs/operate/metadata-recovery.md#kept-metadata")
+        Read("Restore or delete that copy.", "docs/operate/disaster-recovery.md#kept-metadata")
     );
 
     // Other servers.

@@ -53,7 +53,7 @@ internal sealed class RestoreMetadataCommand(CommandBuilder cli)
         {
             throw new ConfigurationException(
                 "This command requires a standalone server with the sqlite or local metadata engine. "
-                    + "Other servers keep no metadata snapshots. See docs/operate/metadata-recovery.md."
+                    + "Other servers keep no metadata snapshots. See docs/operate/disaster-recovery.md."
             );
         }
 

@@ -65,7 +65,7 @@ internal sealed class SqliteWal(SqliteDatabase database, bool isMarked)
             throw new MetadataFormatException(
                 $"The write-ahead log {PathOf(path)} is corrupt, and opening it would discard acknowledged commits. "
                     + "If this store was copied, stop the original and repeat the copy with rsync -aH --delete --checksum. "
-                    + "Otherwise, restore a backup, or see docs/operate/metadata-recovery.md."
+                    + "Otherwise, restore a backup, or see docs/operate/disaster-recovery.md."
             );
         }
 

@@ -6,7 +6,7 @@ using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Cluster;
 
-/// <summary>Runs the procedures in docs/reference/moving-nodes.md.</summary>
+/// <summary>Runs the procedures in docs/operate/move.md#move-cluster-nodes.</summary>
 [Slow]
 public sealed class AddressChangeTests
 {

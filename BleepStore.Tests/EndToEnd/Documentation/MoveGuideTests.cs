@@ -79,6 +79,7 @@ public sealed class MoveGuideTests : IAsyncLifetime
             .ReplaceLineEndings("\n")
             .Split("\n## ")
             .Skip(1)
+            .Where(section => section.Contains("```sh\n", StringComparison.Ordinal))
             .ToDictionary(
                 section => section.Split('\n')[0],
                 section =>

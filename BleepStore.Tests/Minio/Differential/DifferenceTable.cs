@@ -7,7 +7,7 @@ namespace BleepStore.Tests.Minio.Differential;
 /// <summary>Collects a run's differences, and checks them against the table in the manual.</summary>
 internal sealed class DifferenceTable
 {
-    public const string Page = "docs/reference/minio-differences.md";
+    public const string Page = "docs/internals/minio-comparison.md";
 
     private readonly ConcurrentDictionary<(string Label, string Token), string> _examples = new();
 
