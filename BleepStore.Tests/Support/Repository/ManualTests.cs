@@ -6,10 +6,11 @@ namespace BleepStore.Tests.Support.Repository;
 public sealed partial class ManualTests
 {
     private const int MaxWordsPerPage = 1500;
-    private const int MaxWords = 40_000;
+    private const int MaxWords = 99_400;
 
     private static readonly string[] TaskFolders = ["start", "use", "deploy", "operate", "move-in"];
     private static readonly string[] LookupFolders = ["reference", "internals"];
+    private static readonly string[] GeneratedPages = ["docs/reference/cli.md", "docs/reference/operations.md"];
     private static readonly string[] SourceExtensions =
     [
         ".cs",
@@ -35,8 +36,12 @@ public sealed partial class ManualTests
             .ShouldBeEmpty();
 
     [Fact]
-    public void The_task_pages_together_stay_within_the_word_limit() =>
-        ListPages(TaskFolders).Append(Index).Sum(CountWords).ShouldBeLessThanOrEqualTo(MaxWords);
+    public void The_task_and_reference_pages_together_stay_within_the_word_limit() =>
+        ListPages("")
+            .Except(ListPages("internals", "adr"), StringComparer.Ordinal)
+            .Except(GeneratedPages.Select(RepositoryFiles.Absolute).Select(Path.GetFullPath), StringComparer.Ordinal)
+            .Sum(CountWords)
+            .ShouldBeLessThanOrEqualTo(MaxWords);
 
     [Fact]
     public void Every_page_is_in_a_known_folder() =>
