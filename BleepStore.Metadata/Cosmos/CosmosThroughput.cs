@@ -7,7 +7,7 @@ namespace BleepStore.Metadata.Cosmos;
 /// <summary>Estimates the upload rate that a container's provisioned throughput allows, so that a low limit is reported before it throttles clients.</summary>
 internal static class CosmosThroughput
 {
-    // The estimated request units for committing one new object. See docs/reference/engines.md.
+    // The estimated request units for committing one new object. See docs/internals/metadata-engines.md.
     private const int PartitionedCost = 130;
     private const int SinglePartitionCost = 40;
     private const int LowUploadsPerSecond = 10;

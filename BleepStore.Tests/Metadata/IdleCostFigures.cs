@@ -5,7 +5,7 @@ using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>Measures the idle request counts in docs/reference/engines.md. Run it with <c>-explicit only -showLiveOutput</c>; it takes five minutes.</summary>
+/// <summary>Measures the idle request counts in docs/internals/metadata-engines.md. Run it with <c>-explicit only -showLiveOutput</c>; it takes five minutes.</summary>
 public sealed class IdleCostFigures
 {
     [Fact(Explicit = true)]
