@@ -24,6 +24,7 @@ internal static partial class UnknownVariables
         "BLEEPSTORE_CLUSTER_SEEDS",
         "BLEEPSTORE_FUZZ_REQUESTS",
         "BLEEPSTORE_MODEL_RUNS",
+        "BLEEPSTORE_LIFETIME_SECONDS",
         "BLEEPSTORE_CRASH_DISKS",
         "BLEEPSTORE_SCREENSHOTS",
     ];
