@@ -42,7 +42,7 @@ public sealed class OperatorMistakeTests
             failure.Reason.Contains("leads back", StringComparison.Ordinal) && status.RecoveryPoint <= failure.ChangedAt
         );
         (await RunStatusAsync(source)).ShouldMatch(
-            "(?s)Warnings .*replication status.*Replication 1 destination failing.*2 changes pending, 2 failures"
+            "(?s)WARNING replication_failing .*leads back.*Replication 1 destination failing.*2 changes pending, 2 failures"
         );
         (await source.RunAsync(1, "verify", Bucket)).ShouldContain("leads back");
         var link = new ReplicaLink(source.Server, Bucket, "arn:aws:s3:::" + Peer, source.Server.Client, Bucket);
