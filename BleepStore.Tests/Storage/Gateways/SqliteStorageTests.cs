@@ -4,6 +4,7 @@ using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Gateways;
 using BleepStore.Storage.Sqlite;
+using BleepStore.Tests.Support.Http;
 using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Storage.Gateways;
@@ -89,19 +90,13 @@ public sealed class SqliteStorageTests : ObjectStorageContract
         {
             await client.PutBucketAsync(ProcessClient.Bucket, Token);
             await ProcessClient.PutAsync(client, "kept", Large);
-            var killed = Enumerable
-                .Range(0, 3)
-                .Select(number =>
-                    Should.ThrowAsync<Exception>(() => ProcessClient.PutAsync(client, $"lost-{number}", 5 * Large))
-                )
-                .ToArray();
-            while (new FileInfo(path + "-wal").Length + new FileInfo(path).Length < 2 * Large)
-            {
-                await Task.Delay(5, Token);
-            }
-
+            using var first = await StartUploadAsync(server, "lost-1");
+            using var second = await StartUploadAsync(server, "lost-2");
+            await TestTimeout.UntilAsync(
+                () => new FileInfo(path + "-wal").Length + new FileInfo(path).Length >= 3 * Large,
+                "parts of the unfinished uploads in the database"
+            );
             await server.KillAsync(Token);
-            await Task.WhenAll(killed);
         }
 
         await server.RestartAsync(Token);
@@ -132,6 +127,20 @@ public sealed class SqliteStorageTests : ObjectStorageContract
         var storage = await OpenAsync();
         await storage.ClaimAsync(new string('a', 32), 1, Token);
         return storage;
+    }
+
+    /// <summary>Sends an upload without its last byte, so that it cannot finish.</summary>
+    private static async Task<RawConnection> StartUploadAsync(ServerProcess server, string key)
+    {
+        var request = new TestRequest("PUT", $"/{ProcessClient.Bucket}/{key}", server.S3Url.Authority)
+        {
+            Body = TestBytes.Make(2 * Large),
+        };
+        var signer = new TestSigner(ServerProcess.AccessKey, ServerProcess.SecretKey);
+        signer.SignHeader(request, TimeProvider.System.GetUtcNow(), TestSigner.UnsignedPayload);
+        var connection = await RawConnection.OpenAsync(server.S3Url, Token);
+        await connection.WriteAsync(request.ToBytes().AsMemory(..^1), Token);
+        return connection;
     }
 
     private ValueTask<GatewayObjectStorage> OpenAsync() =>
