@@ -11,6 +11,12 @@ internal static class AccessSteps
     public static ModelKey? PickCaller(World world) =>
         world.Pick<ModelKey?>([null, null, .. world.Model.AccessKeys.Where(key => key.Works)]);
 
+    public static ModelKey DrawDeclaredUser(World world)
+    {
+        var name = world.NewName("declared");
+        return new ModelKey(name, name, "the-secret-of-" + name);
+    }
+
     public static async Task<ModelKey> CreateUserAsync(World world, Site site)
     {
         var user = world.NewName("user");

@@ -34,6 +34,7 @@ internal static class BackupEvents
         world.Model = model;
         world.History.RemoveAll(state => state.Time > snapshot.Time);
         world.Standby?.IsAhead = !isFresh;
+        world.Standby?.IsPaused &= isFresh;
         await StatusClaims.ClaimAsync(world);
         await LifecycleModel.CatchUpAsync(world);
         if (world.Standby is { } standby)

@@ -36,6 +36,7 @@ internal static class CloneEvents
         await clone.RunJobsAsync("tier_check", "garbage_collection", "orphan_cleanup", "tier_orphan_cleanup");
         await clone.TryAsync(["backup", "--keep", "1", "--url", clone.Server.AdminEndpoint!.ToString()]);
         await clone.StopAsync();
+        await (store.IsRunning ? Task.CompletedTask : store.StartAsync());
         var snapshots = await store.RunAsync("backup", "list");
         BrokenClaimException.Require(
             snapshots.Output.Contains(snapshot.Name, StringComparison.Ordinal),
@@ -50,14 +51,17 @@ internal static class CloneEvents
         var clone = world.AddSite("clone", store.Settings with { Home = world.NewPath("data") });
         await store.StopAsync();
         StoreFiles.Synchronize(store.Settings.Home, clone.Settings.Home);
-        if (store.Settings.HasLocalTier)
+
+        // Without its original, a clone can also lock the original's local tier.
+        var isAlone = world.Chance(60);
+        if (store.Settings.HasLocalTier && !isAlone)
         {
             clone.Settings = clone.Settings with { TierLocation = world.NewPath("tier") };
             StoreFiles.Synchronize(store.Settings.TierLocation!, clone.Settings.TierLocation!);
         }
 
         Site[] order = world.Chance(50) ? [clone, store] : [store, clone];
-        foreach (var site in order)
+        foreach (var site in order.Where(site => site == clone || !isAlone))
         {
             await site.StartAsync();
         }

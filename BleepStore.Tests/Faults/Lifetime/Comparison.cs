@@ -208,6 +208,12 @@ internal sealed class Comparison(World world, Site site)
             );
         }
 
+        // Reading these after every event would double the requests.
+        if (!site.Inspected.Add(version))
+        {
+            return;
+        }
+
         if (version.Tags.Count > 0)
         {
             var tags = await world.Client.RequireAsync(site, new Call("GET", bucket.Name, key, "tagging&" + query));

@@ -74,8 +74,18 @@ internal static class DiskEvents
     {
         var parity = world.Pick(1, 2, 2);
         var data = world.Random.Next(1, world.Store.Settings.Disks.Length - parity + 1);
-        await world.Store.RunAsync("disk", "code", world.Chance(20) ? "auto" : $"{data}+{parity}");
+        world.Store.Code = world.Chance(20) ? null : $"{data}+{parity}";
+        await world.Store.RunAsync("disk", "code", world.Store.Code ?? "auto");
         await world.MidwayAsync();
+    }
+
+    public static async Task CompareCodeAsync(Site site)
+    {
+        if (site.Code is { } code)
+        {
+            var disks = await site.RunAsync("disk", "list", "--json");
+            BrokenClaimException.Require((string?)disks.Json["code"] == code, "a pool keeps its code", disks.Output);
+        }
     }
 
     /// <summary>Loses the drive with the data directory, and restores the metadata and the root key from the disks.</summary>

@@ -142,6 +142,7 @@ internal static class LifetimeRun
 
     private static async Task EndAsync(World world)
     {
+        world.Store.Inspected.Clear();
         await CheckAsync(world);
         await Cleanup.DeleteEverythingAsync(world);
         BrokenClaimException.Require(world.Exits.IsEmpty, "no server exits", string.Join('\n', world.Exits));
@@ -153,6 +154,7 @@ internal static class LifetimeRun
         await StatusClaims.HealAsync(world);
         await LifecycleModel.CatchUpAsync(world);
         await StatusClaims.RequireIntactAsync(world);
+        await DiskEvents.CompareCodeAsync(world.Store);
         await world.Client.AwaitEventsAsync();
         await (world.Standby?.CompareAsync() ?? Task.CompletedTask);
         await world.Store.StartPeerAsync();

@@ -7,12 +7,13 @@ internal static class OutageEvents
 {
     public static async Task InterruptReplicationAsync(World world)
     {
-        var link = world.Standby!.Link;
+        var standby = world.Standby!;
+        var link = standby.Link;
         var isPause = world.Chance(30);
         world.Affects = (bucket, key, _) => Standby.Replicates(bucket, key);
         if (isPause)
         {
-            await world.Store.RunAsync("replication", "pause");
+            await standby.PauseAsync();
         }
         else
         {
@@ -22,7 +23,14 @@ internal static class OutageEvents
 
         await WorkAndPerhapsRestartAsync(world);
         link.Mode = ProviderFaultMode.None;
-        await (isPause || world.Chance(50) ? world.Store.RunAsync("replication", "resume") : Task.CompletedTask);
+        if (isPause)
+        {
+            await standby.ResumeAsync();
+        }
+        else if (world.Chance(50))
+        {
+            await world.Store.RunAsync("replication", "resume");
+        }
     }
 
     public static async Task InterruptSinkAsync(World world)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using BleepStore.Tests.Maintenance.Ownership;
+using BleepStore.Tests.S3.Fuzz;
 using BleepStore.Tests.Storage.Gateways;
 using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
@@ -31,6 +32,14 @@ internal sealed class Site(World world, string name, SiteSettings settings) : IA
 
     /// <summary>The configuration file. A running server keeps the settings that it started with.</summary>
     public SiteSettings Settings { get; set; } = settings;
+
+    /// <summary>The erasure code that the operator chose, or null for the default.</summary>
+    public string? Code { get; set; }
+
+    /// <summary>The versions whose tags and ACL were read here. The model replaces a version's record whenever the version changes.</summary>
+    public HashSet<ModelVersion> Inspected { get; } = new(ReferenceEqualityComparer.Instance);
+
+    public bool IsRunning => _first is not null;
 
     public bool HasPeer => _peer is not null;
 

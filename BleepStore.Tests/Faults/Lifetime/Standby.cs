@@ -20,6 +20,9 @@ internal sealed class Standby(World world, Site site) : IAsyncDisposable
     /// <summary>True if the standby has changes that a restore of the store has lost.</summary>
     public bool IsAhead { get; set; }
 
+    /// <summary>True from the operator's pause until the operator resumes.</summary>
+    public bool IsPaused { get; set; }
+
     private IEnumerable<ModelBucket> Buckets => world.Model.Buckets.Values.Where(IsSource);
 
     /// <summary>The keys that expire are not replicated, because their expiration would not be.</summary>
@@ -131,17 +134,50 @@ internal sealed class Standby(World world, Site site) : IAsyncDisposable
 
     public Task AwaitAsync() => world.Store.RunAsync("replication", "status", "--wait", "--json");
 
+    public Task PauseAsync()
+    {
+        IsPaused = true;
+        return world.Store.RunAsync("replication", "pause");
+    }
+
+    public async Task ResumeAsync()
+    {
+        await ComparePauseAsync();
+        await world.Store.RunAsync("replication", "resume");
+        IsPaused = false;
+    }
+
+    public async Task ComparePauseAsync()
+    {
+        foreach (var destination in await ReadStatusAsync(world.Store))
+        {
+            BrokenClaimException.Require(
+                ((string?)destination["state"] == "paused") == IsPaused,
+                IsPaused ? "an operator's pause lasts" : "a healthy store has no paused replication",
+                destination.ToJsonString()
+            );
+        }
+    }
+
     /// <summary>
-    /// Waits for the backlog, and sometimes cuts the link and builds a new one for a successor to inherit. That one has no permanent
-    /// deletions, because backups and exports omit them. The claim of the successor restores the link.
+    /// Waits for the backlog, and sometimes pauses or cuts the link and builds a new backlog for a successor to inherit. That one has no
+    /// permanent deletions, because backups and exports omit them. The claim of the successor ends the interruption.
     /// </summary>
     public async Task PrepareHandOverAsync()
     {
         await AwaitAsync();
-        if (world.Chance(50))
+        if (world.Chance(70))
         {
-            world.Note("the standby is unreachable");
-            Link.Mode = ProviderFaultMode.Away;
+            if (world.Chance(50))
+            {
+                await PauseAsync();
+            }
+            else
+            {
+                world.Note("the standby is unreachable");
+                Link.Mode = ProviderFaultMode.Away;
+            }
+
             var bucket = world.Model.Buckets[BucketRequests.Versioned];
             await ObjectRequests.PutAsync(world, bucket, "doc/a", Versions.Draw(world, bucket));
             await ObjectRequests.DeleteAsync(world, bucket, "doc/a/b");

@@ -33,7 +33,7 @@ internal static class StatusClaims
                     : string.Join('\n', problems.Select(problem => $"{problem["code"]}: {problem["message"]}"));
             }
         );
-        await RequireNothingHeldAsync(world, world.Store);
+        await (world.Standby?.ComparePauseAsync() ?? Task.CompletedTask);
     }
 
     /// <summary>Takes the action of each finding with this code, which may be a warning.</summary>
@@ -56,6 +56,10 @@ internal static class StatusClaims
         await world.Wait.UntilAsync("the claim succeeds", async () =>
             await TryClaimAsync(world) is { ExitCode: not 0 } failed ? failed.Output : null
         );
+        if (world.Standby is { IsPaused: true } standby)
+        {
+            await standby.ResumeAsync();
+        }
     }
 
     /// <summary>Waits until the status admits a problem that the event has caused.</summary>
@@ -115,18 +119,5 @@ internal static class StatusClaims
         }
 
         return await world.Store.TryAsync(Claim, TimeSpan.FromMilliseconds(200));
-    }
-
-    private static async Task RequireNothingHeldAsync(World world, Site site)
-    {
-        JsonNode[] destinations = world.Standby is null ? [] : await Standby.ReadStatusAsync(site);
-        foreach (var destination in destinations)
-        {
-            BrokenClaimException.Require(
-                (string?)destination["state"] != "paused",
-                "a healthy store has no paused replication",
-                destination.ToJsonString()
-            );
-        }
     }
 }

@@ -144,6 +144,7 @@ internal sealed class World : IAsyncDisposable
             InlineThreshold = Plan.IsTour ? 64 : Pick(0, 64, 4096),
             PackThreshold = Plan.IsTour ? 8192 : Pick(0, 8192, 256 << 10),
             GracePeriod = Pick("0", "0", "12m"),
+            Users = Has(Features.Users) ? [AccessSteps.DrawDeclaredUser(this)] : [],
         };
         Store = AddSite("store", Relocate(first, Plan.Layout));
         Note($"{Plan.Name}: {Plan.Features}; {Store.Settings}");
