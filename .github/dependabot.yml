@@ -1,0 +1,34 @@
+version: 2
+updates:
+  - package-ecosystem: nuget
+    directory: /
+    schedule:
+      interval: weekly
+    groups:
+      nuget:
+        update-types: [minor, patch]
+    ignore:
+      # From Aspire 17, an AppHost needs the Aspire CLI. Ours must start with only the .NET SDK.
+      - dependency-name: Aspire.*
+        update-types: [version-update:semver-major]
+
+  - package-ecosystem: npm
+    directories:
+      - /BleepStore.Emulators/node
+      - /BleepStore.Tests/EndToEnd/Clients/js
+      - /BleepStore.Tests/WebConsole/lint
+      - /BleepStore.Tests/WebConsole/oidc-provider
+      - /docs/site
+    schedule:
+      interval: weekly
+    groups:
+      npm:
+        update-types: [minor, patch]
+
+  - package-ecosystem: github-actions
+    directory: /
+    schedule:
+      interval: weekly
+    groups:
+      actions:
+        patterns: ['*']
