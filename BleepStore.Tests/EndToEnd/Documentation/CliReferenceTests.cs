@@ -127,7 +127,9 @@ public sealed class CliReferenceTests
             symbol is Option { HasDefaultValue: true } option
             && option.ValueType != typeof(bool)
             && symbol.Description?.Contains("default", StringComparison.Ordinal) != true;
-        return $"| `{Syntax(symbol)}` | {Markdown(symbol.Description)}{(hasDefault ? $" (default: {((Option)symbol).GetDefaultValue()})" : "")} |";
+        // GitHub ends a table cell at a pipe, even inside code.
+        var syntax = Syntax(symbol).Replace("|", @"\|", StringComparison.Ordinal);
+        return $"| `{syntax}` | {Markdown(symbol.Description)}{(hasDefault ? $" (default: {((Option)symbol).GetDefaultValue()})" : "")} |";
     }
 
     private static string Syntax(Symbol symbol) =>
