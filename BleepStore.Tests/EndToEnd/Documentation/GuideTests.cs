@@ -21,15 +21,34 @@ public sealed class GuideTests
     [Fact]
     public async Task The_commands_in_the_guides_have_the_documented_results()
     {
-        TestRequirement.Program("aws", "Debian's awscli");
         TestRequirement.Program("curl", "Debian's curl");
         using var directory = new TemporaryDirectory();
         File.Copy(RepositoryFiles.Absolute("LICENSE"), directory.Join("LICENSE"));
-        await File.WriteAllTextAsync(
-            directory.Join("server.yaml"),
-            string.Concat(Pages.SelectMany(page => Guide.ListBlocks(page, "yaml"))),
-            Token
-        );
+
+        await RunAsync(directory, Pages, string.Concat(Pages.SelectMany(page => Guide.ListBlocks(page, "yaml"))));
+    }
+
+    [Fact]
+    [Release]
+    public async Task The_commands_in_the_recipes_have_the_documented_results()
+    {
+        TestRequirement.Program("restic", "Debian's restic");
+        TestRequirement.Program("rclone", "Debian's rclone");
+        using var directory = new TemporaryDirectory();
+        var data = SeededBytes.Create(300_000, seed: 1);
+        Directory.CreateDirectory(directory.Join("Documents"));
+        await File.WriteAllBytesAsync(directory.Join("Documents", "report"), data, Token);
+
+        // The page's YAML blocks configure the applications, not the server.
+        await RunAsync(directory, ["use/recipes.md"], configuration: "");
+
+        (await File.ReadAllBytesAsync(directory.Join("restored", "Documents", "report"), Token)).ShouldBe(data);
+    }
+
+    private static async Task RunAsync(TemporaryDirectory directory, string[] pages, string configuration)
+    {
+        TestRequirement.Program("aws", "Debian's awscli");
+        await File.WriteAllTextAsync(directory.Join("server.yaml"), configuration, Token);
         var options = new ServerProcessOptions
         {
             Arguments = ["--config", directory.Join("server.yaml")],
@@ -41,7 +60,7 @@ public sealed class GuideTests
             },
         };
         await using var server = await ServerProcess.StartAsync(options, Token);
-        var script = string.Concat(Pages.Select(Guide.ReadScript))
+        var script = string.Concat(pages.Select(Guide.ReadScript))
             .Replace(":9000", $":{server.S3Url.Port}", StringComparison.Ordinal);
 
         var command = new ToolCommand(
