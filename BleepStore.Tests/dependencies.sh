@@ -70,11 +70,11 @@ conda_packages=(vault=2.0.1)
     kubernetes-helm=4.2.0 kubernetes-server=1.34.3 actionlint=1.7.12 shellcheck=0.11.0
 )
 [[ -n $opentofu ]] && conda_packages+=(opentofu=1.11.5 terraform-provider-aws=6.46.0)
-[[ $needs == release ]] && conda_packages+=(docker-compose=2.40.1 seaweedfs=4.18 s5cmd=2.3.0)
+[[ $needs == release ]] && conda_packages+=(docker-compose=2.40.1 seaweedfs=4.18 s5cmd=2.3.0 mkdocs-material=9.7.6)
 conda_root=$PWD/BleepStore.Tests/bin/tools
 for package in "${conda_packages[@]}"; do
-    # moto brings its own Python and OpenSSL, which must not hide the system's.
-    if [[ $package == moto=* ]]; then PATH=$PATH:$conda_root/${package/=/-}/bin; else PATH=$conda_root/${package/=/-}/bin:$PATH; fi
+    # moto and MkDocs bring their own Python and OpenSSL, which must not hide the system's.
+    if [[ $package == moto=* || $package == mkdocs-material=* ]]; then PATH=$PATH:$conda_root/${package/=/-}/bin; else PATH=$conda_root/${package/=/-}/bin:$PATH; fi
     [[ $package == terraform-provider-aws=* ]] && export BLEEPSTORE_TEST_TOFU_PLUGINS=${BLEEPSTORE_TEST_TOFU_PLUGINS:-$conda_root/${package/=/-}/plugins}
 done
 
@@ -142,5 +142,6 @@ install_dependencies() {
         install_npm_packages BleepStore.Emulators/node "the Azure and Firestore emulators"
         install_npm_packages BleepStore.Tests/WebConsole/oidc-provider "the OpenID Connect provider"
     fi
+    [[ $needs != release ]] || install_npm_packages docs/site "the scripts of the manual's site"
     install_conda_packages
 }
