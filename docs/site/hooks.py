@@ -17,9 +17,9 @@ SCRIPTS = {
     "assets/iframe-worker.js": "iframe-worker/shim/index.js",
 }
 
-# Searches rank procedures above the reference, and the reference above the design.
-SEARCH_BOOSTS = {"docs/reference": 1, "docs/internals": 0.5, DECISIONS: 0.25}
-TASK_BOOST = 2
+# Searches rank procedures above the reference, and the reference above everything else.
+SEARCH_BOOSTS = {"docs/start": 2, "docs/use": 2, "docs/deploy": 2, "docs/operate": 2, "docs/move-in": 2, "docs/reference": 1}
+DEFAULT_BOOST = 0.25
 
 LINK = re.compile(r"(?<=\]\()[^):#\s]+(?=[#)])")
 CODE_BLOCK = re.compile(r"^ *```.*?^ *```", re.MULTILINE | re.DOTALL)
@@ -52,7 +52,7 @@ def on_files(files, config):
 
 def on_page_markdown(markdown, page, **_):
     folder = posixpath.dirname(page.file.src_uri)
-    page.meta["search"] = {"boost": SEARCH_BOOSTS.get(folder, TASK_BOOST)}
+    page.meta["search"] = {"boost": SEARCH_BOOSTS.get(folder, DEFAULT_BOOST)}
 
     def link_to_listing(link):
         is_directory = (ROOT / folder / link[0]).is_dir()

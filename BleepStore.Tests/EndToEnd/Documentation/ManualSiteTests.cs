@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using BleepStore.Tests.Support.Processes;
 using BleepStore.Tests.Support.Repository;
 using BleepStore.Tests.WebConsole;
-using Microsoft.Playwright;
 
 namespace BleepStore.Tests.EndToEnd.Documentation;
 
