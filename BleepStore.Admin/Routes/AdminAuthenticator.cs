@@ -20,10 +20,12 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
     /// Authenticates a request. Returns null if the caller is not an administrator. Otherwise, returns the payload mode, which says how to
     /// verify the body against the signature, and a check that the credential is still valid.
     /// </summary>
+    /// <param name="route">The requested route, or null if there is none.</param>
     /// <param name="record">Receives the caller, or the reason that authentication failed.</param>
     /// <exception cref="AdminException">A header required for signing is missing, or the request is signed for another region.</exception>
     public async ValueTask<Administrator?> AuthenticateAsync(
         IncomingRequest request,
+        AdminRoute? route,
         AuditRecord record,
         CancellationToken cancellationToken
     )
@@ -57,7 +59,7 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
 
         // Presigned URLs are rejected because they would give admin access to anyone with the URL.
         var signed = authorization.StartsWith(SignatureScheme, StringComparison.Ordinal)
-            ? await VerifyAsync(request, record, cancellationToken)
+            ? await VerifyAsync(request, route, record, cancellationToken)
             : null;
         record.IsFailedSignIn = record.Principal is null;
         if (signed is null)
@@ -75,6 +77,7 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
 
     private async ValueTask<Administrator?> VerifyAsync(
         IncomingRequest request,
+        AdminRoute? route,
         AuditRecord record,
         CancellationToken cancellationToken
     )
@@ -92,7 +95,10 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
         {
             var verified = await verifier.VerifyAsync(request, cancellationToken);
             record.SetCaller(verified.Caller);
-            return verified is { IsPresigned: false, Caller: Caller.Account { IsRoot: true } }
+            var isAccepted =
+                verified.Caller is Caller.Account caller
+                && (caller.IsRoot || (caller.IsRootSession && route is { AcceptsRootSession: true }));
+            return isAccepted && !verified.IsPresigned
                 ? new Administrator(verified.Payload, async token => await verifier.RefreshAsync(verified, token))
                 : null;
         }

@@ -61,6 +61,7 @@ namespace BleepStore.Admin.Routes;
 [JsonSerializable(typeof(MetricsRoutes.HistoryView))]
 [JsonSerializable(typeof(NewCredential))]
 [JsonSerializable(typeof(JobRoutes.JobsView))]
+[JsonSerializable(typeof(OverviewRoutes.FindingsView))]
 [JsonSerializable(typeof(OverviewView))]
 [JsonSerializable(typeof(OwnershipView))]
 [JsonSerializable(typeof(PolicyCheckView))]

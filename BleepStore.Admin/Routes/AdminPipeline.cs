@@ -97,7 +97,8 @@ internal sealed partial class AdminPipeline(
         var chosen = Array.Find(matching, route => route.Method == incoming.Method);
         record.Action = chosen?.Name;
         record.Resource = incoming.RawPath;
-        if (await authenticator.AuthenticateAsync(incoming, record, cancellationToken) is not var (payload, recheck))
+        var administrator = await authenticator.AuthenticateAsync(incoming, chosen, record, cancellationToken);
+        if (administrator is not var (payload, recheck))
         {
             Log.Denied(logger, record.RequestId, record.RemoteAddress?.ToString() ?? "-");
             return incoming.Headers.Authorization.Count == 0

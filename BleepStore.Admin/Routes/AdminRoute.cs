@@ -13,6 +13,9 @@ internal sealed record AdminRoute(string Method, string Path, AdminHandler Handl
     /// <summary>The maximum size of the request body. Only the root user and the admin token get far enough to send one.</summary>
     public int MaxBodyBytes { get; init; } = 64 << 10;
 
+    /// <summary>True if the root user's temporary credentials suffice. A browser stores them, so the route must only read, and reveal no secret.</summary>
+    public bool AcceptsRootSession { get; init; }
+
     /// <summary>True if requests to this route are written to the audit log. All routes except GET and HEAD routes are audited.</summary>
     public bool IsAudited => Method is not ("GET" or "HEAD");
 

@@ -266,19 +266,21 @@ public sealed class EverydayTaskTests(ConsoleFixture fixture) : ConsoleTest(fixt
     }
 
     [Fact]
-    public async Task The_first_page_shows_a_problem_that_fails_no_health_check()
+    public async Task The_first_page_shows_a_warning_of_another_server_even_after_a_reload()
     {
         const string Body = """
-            {"servers":[{"name":"n1"},{"name":"n2"}],"findings":[{"severity":"error","servers":["n2"],"message":"Its backup has failed."}]}
+            {"server_count":2,"findings":[{"severity":"warning","servers":["n2"],"message":"Its certificate expires."}]}
             """;
-        await Page.RouteAsync("**/admin/overview*", route =>
+        await Page.RouteAsync("**/admin/findings*", route =>
             route.FulfillAsync(new() { ContentType = "application/json", Body = Body })
         );
 
         await SignInAsync("#/buckets");
+        await Page.ReloadAsync();
 
         var banner = Page.GetByRole(AriaRole.Region, new() { Name = "Server problem" });
-        await banner.GetByText("n2: Its backup has failed.").WaitForAsync();
+        await banner.GetByText("n2: Its certificate expires.").WaitForAsync();
+        await CheckPageAsync("warning");
     }
 
     private Task<string> ValueAsync(string label) =>

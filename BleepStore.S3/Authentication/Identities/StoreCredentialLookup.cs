@@ -265,6 +265,7 @@ internal sealed class StoreCredentialLookup(
                 grant.PrincipalKind == IdentityKind.AccountRoot
                 && session.Policies is null
                 && parent?.KeyPolicy is null,
+            IsRootSession = parent is { IsRoot: true } && session is { Kind: SessionKind.Own, Policies: null },
             KeyPolicy = parent?.KeyPolicy,
             AccountNumber = number,
             Arn = session.Kind switch

@@ -67,6 +67,9 @@ internal abstract record Caller
         /// <summary>The session, or null for long-term credentials.</summary>
         public CallerSession? Session { get; init; }
 
+        /// <summary>True for temporary credentials that the server's root credentials have requested for themselves, without a session policy.</summary>
+        public bool IsRootSession { get; init; }
+
         /// <summary>
         /// The long-term access key that signed the request. For temporary credentials, this is the key that created the session. Null for
         /// web identity sessions.

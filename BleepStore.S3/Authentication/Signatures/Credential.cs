@@ -49,6 +49,9 @@ internal sealed record Credential(
     /// <summary>The session, or null for a long-term key.</summary>
     public CallerSession? Session { get; init; }
 
+    /// <inheritdoc cref="Signatures.Caller.Account.IsRootSession"/>
+    public bool IsRootSession { get; init; }
+
     /// <summary>
     /// The long-term access key: either this key itself or, for temporary credentials, the key that created the session. Null for web
     /// identity sessions.
@@ -79,6 +82,7 @@ internal sealed record Credential(
             IdentityId = IdentityId,
             Tags = Tags,
             Session = Session,
+            IsRootSession = IsRootSession,
             SourceKey = SourceKey,
             KeyPolicy = KeyPolicy,
             IsExpiringKey = IsExpiringKey,

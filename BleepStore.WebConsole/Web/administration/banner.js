@@ -1,43 +1,42 @@
-// Tells the server's administrator about the worst problem of the status on every page.
+// Tells the server's administrator about the worst finding of the status: a problem on every page, and a warning on the first page.
 import { fill, h, icon } from '../lib/dom.js';
-import { href } from '../lib/router.js';
+import { href, match } from '../lib/router.js';
 import { adminRequest } from '../lib/session.js';
 
 const INTERVAL = 10_000,
   TIMEOUT = 20_000;
 
-/** Returns the findings, worst first. During an upgrade, a server of release 0.4.0 can respond, which sends only texts. */
-export const findingsOf = ({ findings, problems, warnings }) =>
-  findings ?? [
-    ...problems.map(message => ({ severity: 'error', servers: [], message })),
-    ...warnings.map(message => ({ severity: 'warning', servers: [], message })),
-  ];
-
-async function listProblems(session) {
+async function listFindings(session) {
+  // Each rejected request would be logged as a failed sign-in.
+  if (session.secondsLeft <= 0) return listFailingChecks();
   const signal = AbortSignal.timeout(TIMEOUT),
-    overview = await adminRequest(await session.signingKey(), 'GET', '/admin/overview', { signal });
-  const where = servers => (overview.servers?.length > 1 && servers.length > 0 ? `${servers.join(', ')}: ` : '');
-  return findingsOf(overview)
-    .filter(finding => finding.severity !== 'warning')
-    .map(({ servers, message }) => where(servers) + message);
+    { findings, server_count } = await adminRequest(session.currentKeys, 'GET', '/admin/findings', { signal });
+  return findings.map(({ severity, servers, message }) => ({
+    isWarning: severity === 'warning',
+    text: server_count > 1 && servers.length > 0 ? `${servers.join(', ')}: ${message}` : message,
+  }));
 }
 
 async function listFailingChecks() {
   const { checks = {} } = await (await fetch('health', { signal: AbortSignal.timeout(TIMEOUT) })).json();
   return Object.entries(checks)
     .filter(([, check]) => check.status !== 'ok')
-    .map(([name, check]) => check.message ?? `The ${name} check is failing.`);
+    .map(([name, check]) => ({ text: check.message ?? `The ${name} check is failing.` }));
 }
 
-// The health checks need neither the secret key, which a reload forgets, nor the database.
+// A signature cannot be verified while the database is down, but the health checks need none.
 async function findProblem(session) {
   try {
-    const [worst] = await (session.hasLongTermKey
-      ? listProblems(session).catch(listFailingChecks)
-      : listFailingChecks());
-    return worst && ['The server needs attention.', worst];
+    const [worst, ...others] = await listFindings(session).catch(listFailingChecks);
+    return (
+      worst && {
+        isWarning: worst.isWarning,
+        title: worst.isWarning ? 'Warning:' : 'The server needs attention.',
+        text: others.length > 0 ? `${worst.text} (${others.length} more in the status)` : worst.text,
+      }
+    );
   } catch {
-    return ['The server is not responding.'];
+    return { title: 'The server is not responding.' };
   }
 }
 
@@ -54,15 +53,17 @@ export function healthBanner(session) {
   const draw = () => {
     // The server's own pages show the details.
     const isDetailed = !location.hash.startsWith(href('server/*part', { part: '' })),
-      state = `${problem} ${isDetailed}`;
+      isVisible = !!problem && (!problem.isWarning || !!match('buckets', location.hash)),
+      state = JSON.stringify([problem, isDetailed, isVisible]);
     if (state === shown) return;
     shown = state;
-    element.hidden = !problem;
+    element.hidden = !isVisible;
+    element.classList.toggle('mild', !!problem?.isWarning);
     fill(
       element,
-      problem && [
+      isVisible && [
         icon('alert'),
-        h('p', {}, h('strong', {}, problem[0]), isDetailed && [' ', problem[1]]),
+        h('p', {}, h('strong', {}, problem.title), isDetailed && [' ', problem.text]),
         h('a', { href: href('server/*part', { part: '' }) }, 'View status'),
       ],
     );

@@ -3,7 +3,6 @@ import { h, icon } from '../lib/dom.js';
 import { bytes, count, date, duration, number } from '../lib/format.js';
 import { href } from '../lib/router.js';
 import { facts, group } from '../panels/panels.js';
-import { findingsOf } from './banner.js';
 import { capacity, figures, live, lookOf, verdict } from './overview.js';
 
 const HEALTH = {
@@ -11,6 +10,13 @@ const HEALTH = {
   degraded: ['warn', 'alert', 'Degraded', 'The server is running, but it needs attention.'],
   unavailable: ['bad', 'alert', 'Unavailable', 'The server is not ready for requests.'],
 };
+
+/** Returns the findings, worst first. During an upgrade, a server of release 0.4.0 can respond, which sends only texts. */
+const findingsOf = ({ findings, problems, warnings }) =>
+  findings ?? [
+    ...problems.map(message => ({ severity: 'error', servers: [], message })),
+    ...warnings.map(message => ({ severity: 'warning', servers: [], message })),
+  ];
 
 export const state = ({ admin, signal }) =>
   live(() => admin('GET', '/admin/overview', { signal }), render, signal, 5000);

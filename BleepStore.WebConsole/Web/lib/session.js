@@ -224,6 +224,11 @@ export class Session extends EventTarget {
     return this.#keys;
   }
 
+  /** Returns the temporary credentials for a background request, which must not prompt. They may have expired. */
+  get currentKeys() {
+    return this.#keys;
+  }
+
   /** Returns the long-term key, prompting for the secret if the page was reloaded. A federated session returns its temporary credentials. */
   async signingKey(reason) {
     if (this.isFederated) return this.keys();
