@@ -350,6 +350,9 @@ public interface IMetadataStore : IAsyncDisposable
     /// <exception cref="MetadataUnavailableException">The database is corrupt.</exception>
     ValueTask VerifyAsync(CancellationToken cancellationToken) => ValueTask.CompletedTask;
 
+    /// <summary>True if <see cref="OpenSnapshotAsync"/> works without copying the database.</summary>
+    bool HasCheapSnapshots => false;
+
     /// <summary>
     /// Opens a read-only point-in-time snapshot for backups. The snapshot's <see cref="PublishedSequence"/> identifies that point in time.
     /// The snapshot does not block writes but may prevent the engine from reclaiming space, so dispose it promptly.

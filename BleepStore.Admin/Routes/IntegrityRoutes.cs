@@ -5,7 +5,7 @@ namespace BleepStore.Admin.Routes;
 
 /// <summary>
 /// The <c>/admin/scrub</c> and <c>/admin/fsck</c> routes. Scrub verifies all object data, and fsck checks metadata and object data for consistency.
-/// POST starts a check, GET returns its status, and DELETE stops it. With <c>node</c>, a scrub request goes to another node.
+/// POST starts a check, GET returns its status, and DELETE stops it. With <c>node</c>, a request goes to another node.
 /// </summary>
 internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions options, NodeScrubs nodes) : IAdminRoutes
 {
@@ -18,7 +18,7 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
             new("GET", "/admin/scrub", ViewScrubAsync),
             new("DELETE", "/admin/scrub", StopScrubAsync),
             new("POST", "/admin/fsck", StartFsckAsync),
-            new("GET", "/admin/fsck", (_, _) => ValueTask.FromResult(AdminResponse.Ok(View(checks.Fsck.Run)))),
+            new("GET", "/admin/fsck", ViewFsckAsync),
             new("DELETE", "/admin/fsck", StopFsckAsync),
             new("GET", ScopePath, ViewScopeAsync),
         ];
@@ -38,14 +38,15 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
         if (request.Query("node") is { } node)
         {
             long? given = request.Query("rate") is null ? null : rate;
-            return nodes.SendAsync(node, HttpMethod.Post, given, request.Flag("checksums"), cancellationToken);
+            return nodes.SendAsync(node, HttpMethod.Post, request, given, cancellationToken);
         }
 
         var started = checks.TryStartScrub(
             rate,
             request.Flag("checksums"),
             request.Flag("restart"),
-            request.Flag("tiers")
+            request.Flag("tiers"),
+            omitsOfflineDisks: request.Flag(NodeScrubs.OmitOffline)
         );
         return ValueTask.FromResult(
             started is null ? AdminResponse.Conflict(ScrubRunning) : AdminResponse.Accepted(ViewScrub())
@@ -54,35 +55,57 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
 
     private ValueTask<AdminResponse> ViewScrubAsync(AdminRequest request, CancellationToken cancellationToken) =>
         request.Query("node") is { } node
-            ? nodes.SendAsync(node, HttpMethod.Get, rate: null, withChecksums: false, cancellationToken)
+            ? nodes.SendAsync(node, HttpMethod.Get, request, rate: null, cancellationToken)
             : ValueTask.FromResult(AdminResponse.Ok(ViewScrub()));
 
     private async ValueTask<AdminResponse> ViewScopeAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var others = await nodes.ListAsync(cancellationToken);
-        return AdminResponse.Ok(new ScopeView([.. others.Select(peer => peer.Id)], checks.OfflineDisks));
+        var replicas = await nodes.ListReplicasAsync(cancellationToken);
+        return AdminResponse.Ok(
+            new ScopeView(
+                [.. others.Select(peer => peer.Id)],
+                [.. replicas.Select(peer => peer.Id)],
+                checks.OfflineDisks
+            )
+        );
     }
 
     private async ValueTask<AdminResponse> StopScrubAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         if (request.Query("node") is { } node)
         {
-            return await nodes.SendAsync(node, HttpMethod.Delete, rate: null, withChecksums: false, cancellationToken);
+            return await nodes.SendAsync(node, HttpMethod.Delete, request, rate: null, cancellationToken);
         }
 
         await checks.Scrub.StopAsync();
         return AdminResponse.Ok(ViewScrub());
     }
 
-    private ValueTask<AdminResponse> StartFsckAsync(AdminRequest request, CancellationToken cancellationToken) =>
-        ValueTask.FromResult(
-            checks.TryStartFsck(request.Flag("tiers")) is { } started
-                ? AdminResponse.Accepted(View(started))
-                : AdminResponse.Conflict("An fsck is already running.")
-        );
+    private async ValueTask<AdminResponse> StartFsckAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        if (request.Query("node") is { } node)
+        {
+            return await nodes.SendToReplicaAsync(node, HttpMethod.Post, cancellationToken);
+        }
+
+        return checks.TryStartFsck(request.Flag("tiers"), request.Flag(NodeScrubs.OmitOffline)) is { } started
+            ? AdminResponse.Accepted(View(started))
+            : AdminResponse.Conflict("An fsck is already running.");
+    }
+
+    private ValueTask<AdminResponse> ViewFsckAsync(AdminRequest request, CancellationToken cancellationToken) =>
+        request.Query("node") is { } node
+            ? nodes.SendToReplicaAsync(node, HttpMethod.Get, cancellationToken)
+            : ValueTask.FromResult(AdminResponse.Ok(View(checks.Fsck.Run)));
 
     private async ValueTask<AdminResponse> StopFsckAsync(AdminRequest request, CancellationToken cancellationToken)
     {
+        if (request.Query("node") is { } node)
+        {
+            return await nodes.SendToReplicaAsync(node, HttpMethod.Delete, cancellationToken);
+        }
+
         await checks.Fsck.StopAsync();
         return AdminResponse.Ok(View(checks.Fsck.Run));
     }
@@ -99,7 +122,8 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
 
     /// <summary>What a check on this server alone does not cover.</summary>
     /// <param name="OtherNodes">The nodes that must scrub their own disks.</param>
-    internal sealed record ScopeView(string[] OtherNodes, string[] OfflineDisks);
+    /// <param name="OtherReplicas">The nodes that must verify their own metadata replicas.</param>
+    internal sealed record ScopeView(string[] OtherNodes, string[] OtherReplicas, string[] OfflineDisks);
 
     internal sealed record IdleView(string State);
 }

@@ -8,10 +8,15 @@ using BleepStore.S3.Requests;
 
 namespace BleepStore.Admin.Routes;
 
-/// <summary>Starts, watches and stops the scrubs of a cluster's other nodes through their peer ports, and lets them do the same here.</summary>
+/// <summary>Starts, watches and stops the scrubs and replica checks of other nodes through their peer ports, and lets them do the same here.</summary>
 internal sealed class NodeScrubs(OpenedStore store, IntegrityChecks checks, ScrubOptions options, ReadOnlyMode readOnly)
     : IHostedService
 {
+    /// <summary>The query parameter for <see cref="ScrubSettings.OmitsOfflineDisks"/>.</summary>
+    public const string OmitOffline = "omit_offline";
+
+    private const string ReplicaParameter = "replica";
+
     public Task StartAsync(CancellationToken cancellationToken)
     {
         store.Cluster?.Health.PublishScrub(HandleAsync);
@@ -26,13 +31,17 @@ internal sealed class NodeScrubs(OpenedStore store, IntegrityChecks checks, Scru
             ? [.. await cluster.ListPeersAsync(cancellationToken)]
             : [];
 
+    /// <summary>Returns the other nodes that have a metadata replica of their own.</summary>
+    public async Task<ClusterPeer[]> ListReplicasAsync(CancellationToken cancellationToken) =>
+        store.Cluster is { Raft: not null } cluster ? [.. await cluster.ListPeersAsync(cancellationToken)] : [];
+
     /// <summary>Performs a request for <c>/admin/scrub</c> on another node. A scrub starts from the beginning there, and leaves the tiers out.</summary>
     /// <param name="rate">The rate of a new scrub, or null for that node's <c>scrub.rate</c>.</param>
     public async ValueTask<AdminResponse> SendAsync(
         string node,
         HttpMethod method,
+        AdminRequest request,
         long? rate,
-        bool withChecksums,
         CancellationToken cancellationToken
     )
     {
@@ -41,17 +50,43 @@ internal sealed class NodeScrubs(OpenedStore store, IntegrityChecks checks, Scru
             return AdminResponse.NotFound("No other node with this ID holds object data.");
         }
 
+        var query = string.Create(
+            CultureInfo.InvariantCulture,
+            $"?rate={rate}&checksums={request.Flag("checksums")}&{OmitOffline}={request.Flag(OmitOffline)}"
+        );
+        var response = await ForwardAsync(found, method, query, cancellationToken);
+        return response.Body is JsonElement run
+            ? response with
+            {
+                Body = new IntegrityRoutes.ScrubView(run, ScrubbedUpTo: null, LastScrubbed: null),
+            }
+            : response;
+    }
+
+    /// <summary>Performs a request for <c>/admin/fsck</c> on another node, which verifies only its metadata replica.</summary>
+    public async ValueTask<AdminResponse> SendToReplicaAsync(
+        string node,
+        HttpMethod method,
+        CancellationToken cancellationToken
+    ) =>
+        Array.Find(await ListReplicasAsync(cancellationToken), peer => peer.Id == node) is { } found
+            ? await ForwardAsync(found, method, $"?{ReplicaParameter}", cancellationToken)
+            : AdminResponse.NotFound("No other node with this ID has a metadata replica.");
+
+    private async Task<AdminResponse> ForwardAsync(
+        ClusterPeer node,
+        HttpMethod method,
+        string query,
+        CancellationToken cancellationToken
+    )
+    {
         try
         {
-            using var client = store.Cluster!.Health.Connect(found);
-            var query = string.Create(CultureInfo.InvariantCulture, $"?rate={rate}&checksums={withChecksums}");
+            using var client = store.Cluster!.Health.Connect(node);
             var (status, text) = await client.SendScrubAsync(method, query, cancellationToken);
             return status switch
             {
-                HttpStatusCode.OK or HttpStatusCode.Accepted => new AdminResponse(
-                    (int)status,
-                    new IntegrityRoutes.ScrubView(JsonElement.Parse(text), ScrubbedUpTo: null, LastScrubbed: null)
-                ),
+                HttpStatusCode.OK or HttpStatusCode.Accepted => new AdminResponse((int)status, JsonElement.Parse(text)),
                 HttpStatusCode.Conflict => AdminResponse.Conflict(text),
                 _ => Unavailable(
                     $"The node responded with status {(int)status}. It may be starting, or run an earlier release."
@@ -69,9 +104,10 @@ internal sealed class NodeScrubs(OpenedStore store, IntegrityChecks checks, Scru
 
     private async Task HandleAsync(HttpContext context)
     {
+        var slot = context.Request.Query.ContainsKey(ReplicaParameter) ? checks.Replica : checks.Scrub;
         if (HttpMethods.IsDelete(context.Request.Method))
         {
-            await checks.Scrub.StopAsync();
+            await slot.StopAsync();
         }
         else if (HttpMethods.IsPost(context.Request.Method))
         {
@@ -85,14 +121,19 @@ internal sealed class NodeScrubs(OpenedStore store, IntegrityChecks checks, Scru
             context.Response.StatusCode = StatusCodes.Status202Accepted;
         }
 
-        var view = IntegrityRoutes.View(checks.Scrub.Run);
+        var view = IntegrityRoutes.View(slot.Run);
         var json = JsonSerializer.Serialize(view, AdminResponse.Json.GetTypeInfo(view.GetType()));
         await context.Response.WriteAsync(json, context.RequestAborted);
     }
 
-    // Returns the reason that no scrub was started, or null.
+    // Returns the reason that nothing was started, or null.
     private string? TryStart(IQueryCollection query)
     {
+        if (query.ContainsKey(ReplicaParameter))
+        {
+            return checks.TryStartReplicaCheck() is null ? "The replica is already being checked." : null;
+        }
+
         if (!readOnly.IsEnabled && readOnly.Rejects(HttpMethods.Post))
         {
             return ReadOnlyMode.HoldMessage;
@@ -105,7 +146,8 @@ internal sealed class NodeScrubs(OpenedStore store, IntegrityChecks checks, Scru
             rate,
             query["checksums"] == bool.TrueString,
             fromStart: true,
-            leavesTiers: true
+            leavesTiers: true,
+            omitsOfflineDisks: query[OmitOffline] == bool.TrueString
         );
         return started is null ? IntegrityRoutes.ScrubRunning : null;
     }

@@ -131,6 +131,8 @@ internal sealed class OfflineCheck(CommandBuilder cli, CheckPlan plan, CheckResu
         {
             var reader = new ObjectReader(store.Metadata, store.Storage, keys);
             var readers = new ReaderRegistry();
+            var offlineDisks = FindOfflineDisks(store.Storage.Primary() as PoolObjectStorage);
+            var isNamed = plan.IsComplete && offlineDisks is not null;
             if (isScrub)
             {
                 var scrubber = new Scrubber(
@@ -140,16 +142,28 @@ internal sealed class OfflineCheck(CommandBuilder cli, CheckPlan plan, CheckResu
                     _time,
                     store.Storage.Primary() as PoolObjectStorage
                 );
-                await scrubber.RunAsync(plan.Scrub with { Tiers = store.Tiers }, run, _ => { }, stop);
+                await scrubber.RunAsync(
+                    plan.Scrub with
+                    {
+                        Tiers = store.Tiers,
+                        OmitsOfflineDisks = isNamed,
+                    },
+                    run,
+                    _ => { },
+                    stop
+                );
             }
             else
             {
                 var tiers = plan.Scrub.ReadsTiers ? store.Tiers : null;
-                var settings = new FsckSettings(store.Boot, plan.IsDeep && !NeedsScrub, plan.MayRepair, tiers);
+                var settings = new FsckSettings(store.Boot, plan.IsDeep && !NeedsScrub, plan.MayRepair, tiers)
+                {
+                    OmitsOfflineDisks = isNamed,
+                };
                 await new Fsck(store.Metadata, store.Storage, reader, readers, _time).RunAsync(settings, run, stop);
             }
 
-            var failure = FindOfflineDisks(store.Storage.Primary() as PoolObjectStorage);
+            var failure = FindOfflineDisks(store.Storage.Primary() as PoolObjectStorage) ?? offlineDisks;
             run.End(failure is null ? CheckState.Done : CheckState.Failed, _time.GetUtcNow(), failure);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)

@@ -11,6 +11,11 @@ namespace BleepStore.Cli.Checks;
 /// <summary>Runs a check on a running server. A deep check first scrubs every node, which repairs shards, and then compares the metadata.</summary>
 internal sealed class OnlineCheck(CommandBuilder cli, CheckPlan plan, CheckResult result)
 {
+    private readonly HashSet<string> _offlineDisks = new(StringComparer.Ordinal);
+
+    // Once the summary names offline disks, the passes need not repeat that.
+    private string OfflineQuery => _offlineDisks.Count > 0 ? $"&{NodeScrubs.OmitOffline}=true" : "";
+
     public async Task<int> RunAsync(ServerTarget target, CancellationToken stop)
     {
         if (plan.MayRepair)
@@ -32,26 +37,39 @@ internal sealed class OnlineCheck(CommandBuilder cli, CheckPlan plan, CheckResul
             return result.Finish(isInterrupted: false);
         }
 
-        var nodes = await ReadScopeAsync(client, stop);
+        var scope = await ReadScopeAsync(client, stop);
         await cli.Errors.WriteLineAsync($"check: using the running server at {client.Server}");
         if (plan.IsDeep)
         {
-            await Task.WhenAll(nodes.Prepend(null).Select(node => TryScrubAsync(client, node, stop)));
+            await Task.WhenAll(scope.OtherNodes.Select(ScrubNodeAsync).Prepend(ScrubNodeAsync(node: null)));
         }
 
         if (!stop.IsCancellationRequested)
         {
-            await CompareAsync(client, stop);
+            await Task.WhenAll(scope.OtherReplicas.Select(VerifyReplicaAsync).Prepend(CompareAsync(client, stop)));
 
             // A disk may have gone offline, or a node may have joined, in the meantime.
-            var added = (await ReadScopeAsync(client, CancellationToken.None)).Except(nodes, StringComparer.Ordinal);
-            foreach (var node in plan.IsDeep ? added : [])
+            var later = await ReadScopeAsync(client, CancellationToken.None);
+            foreach (var node in ListNodes(later).Except(ListNodes(scope), StringComparer.Ordinal))
             {
-                result.AddGap($"node {node} joined during the check, and its data was not read");
+                result.AddGap($"node {node} joined during the check, and was not checked");
             }
         }
 
         return result.Finish(stop.IsCancellationRequested);
+
+        Task ScrubNodeAsync(string? node) =>
+            CoverAsync(
+                node is null ? "the data on this server" : $"the data on node {node}",
+                ScrubAsync(client, node, stop),
+                stop
+            );
+
+        Task VerifyReplicaAsync(string node)
+        {
+            var job = new RemoteJob("fsck", Query: "") { Name = $"node {node}", Node = node };
+            return CoverAsync($"the metadata replica on node {node}", RunPassAsync(client, job, stop), stop);
+        }
     }
 
     private static async Task<string?> FindAsync(AdminClient client, string path, CancellationToken stop)
@@ -67,44 +85,50 @@ internal sealed class OnlineCheck(CommandBuilder cli, CheckPlan plan, CheckResul
         }
     }
 
-    // Records what the server cannot check, and returns the other nodes that hold object data.
-    private async Task<string?[]> ReadScopeAsync(AdminClient client, CancellationToken stop)
+    private string[] ListNodes(IntegrityRoutes.ScopeView scope) =>
+        plan.IsDeep ? [.. scope.OtherNodes, .. scope.OtherReplicas] : scope.OtherReplicas;
+
+    // Records what the server cannot check.
+    private async Task<IntegrityRoutes.ScopeView> ReadScopeAsync(AdminClient client, CancellationToken stop)
     {
         if (await FindAsync(client, IntegrityRoutes.ScopePath, stop) is not { } json)
         {
-            if (plan.IsDeep && await FindAsync(client, ClusterRoutes.StatusPath, stop) is not null)
+            if (await FindAsync(client, ClusterRoutes.StatusPath, stop) is not null)
             {
-                result.AddGap("the other nodes' data was not read, because this node runs an earlier release");
+                result.AddGap("the other nodes were not checked, because this node runs an earlier release");
             }
 
-            return [];
+            return new IntegrityRoutes.ScopeView([], [], []);
         }
 
         var scope = JsonSerializer.Deserialize(json, ClientJson.Default.ScopeView)!;
-        if (scope.OfflineDisks.Length > 0)
+        if (Array.FindAll(scope.OfflineDisks, _offlineDisks.Add) is [_, ..] disks)
         {
-            result.AddGap($"these disks are offline and were not checked: {string.Join(", ", scope.OfflineDisks)}");
+            result.AddGap($"these disks are offline and were not checked: {string.Join(", ", disks)}");
         }
 
-        return [.. scope.OtherNodes];
+        return scope;
     }
 
-    private async Task CompareAsync(AdminClient client, CancellationToken stop)
+    private Task CompareAsync(AdminClient client, CancellationToken stop)
     {
-        var job = new RemoteJob("fsck", plan.Scrub.ReadsTiers ? "?tiers=true" : "") { Name = plan.Name };
-        result.Add((await RemoteRun.RunAsync(client, result.Report, result.Show, job, stop)).Run);
+        var query = plan.Scrub.ReadsTiers ? "?tiers=true" : "?tiers=false";
+        return RunPassAsync(client, new RemoteJob("fsck", query + OfflineQuery) { Name = plan.Name }, stop);
     }
 
-    private async Task TryScrubAsync(AdminClient client, string? node, CancellationToken stop)
+    private async Task RunPassAsync(AdminClient client, RemoteJob job, CancellationToken stop) =>
+        result.Add((await RemoteRun.RunAsync(client, result.Report, result.Show, job, stop)).Run);
+
+    // A pass that cannot run leaves a gap, but does not end the other passes.
+    private async Task CoverAsync(string subject, Task pass, CancellationToken stop)
     {
         try
         {
-            await ScrubAsync(client, node, stop);
+            await pass;
         }
         catch (CommandException e)
         {
-            var place = node is null ? "this server" : $"node {node}";
-            result.AddGap($"the data on {place} was not verified: {e.Message.TrimEnd('.')}");
+            result.AddGap($"{subject} was not verified: {e.Message.TrimEnd('.')}");
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
@@ -120,7 +144,11 @@ internal sealed class OnlineCheck(CommandBuilder cli, CheckPlan plan, CheckResul
         query += plan.Scrub.BytesPerSecond is > 0 and var rate
             ? string.Create(CultureInfo.InvariantCulture, $"&rate={rate}")
             : "";
-        var job = new RemoteJob("scrub", query) { Name = node is null ? plan.Name : $"node {node}", Node = node };
-        result.Add((await RemoteRun.RunAsync(client, result.Report, result.Show, job, stop)).Run);
+        var job = new RemoteJob("scrub", query + OfflineQuery)
+        {
+            Name = node is null ? plan.Name : $"node {node}",
+            Node = node,
+        };
+        await RunPassAsync(client, job, stop);
     }
 }

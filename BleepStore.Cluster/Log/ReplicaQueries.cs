@@ -149,6 +149,16 @@ internal sealed class ReplicaSnapshot : IRowReader
             cancellationToken
         );
 
+    /// <summary>Verifies every page in use. The snapshot has a new connection, so no page comes from a cache.</summary>
+    public async ValueTask VerifyAsync(CancellationToken cancellationToken) =>
+        await ReplicaQueries.ReadAsync(
+            _rows,
+            cancellationToken,
+            static (rows, token) => rows.Database.Verify("PRAGMA integrity_check(1)", token),
+            _onCorruption,
+            cancellationToken
+        );
+
     /// <inheritdoc/>
     public ValueTask DisposeAsync()
     {

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using BleepStore.Metadata;
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Rows;
@@ -193,6 +194,27 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
         return await (await Replica.View.WaitForFileAsync(position, cancellationToken)).OpenSnapshotAsync(
             cancellationToken
         );
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>Verifies this node's replica. A corrupt one is then replaced, as after any other read.</remarks>
+    public async ValueTask VerifyAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            var file = await Replica.View.WaitForFileAsync(position: 0, cancellationToken);
+            await using var snapshot = await file.OpenSnapshotAsync(cancellationToken);
+            await snapshot.VerifyAsync(cancellationToken);
+        }
+        catch (RowStoreException e)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            throw new MetadataUnavailableException(
+                $"{e.Message.TrimEnd('.')}. A running node replaces a corrupt replica with another node's, so check again afterward.",
+                outcomeUnknown: false,
+                e
+            );
+        }
     }
 
     /// <inheritdoc/>

@@ -7,8 +7,8 @@ namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>
 /// Verifies a bucket's usage counters, such as its object count and total size, by scanning its versions and uploads. The scan is not
-/// atomic, so a mismatch is reported only if no write occurred during the scan. If a write occurred, the scan is repeated. After three such
-/// attempts, the bucket is skipped.
+/// atomic, so a mismatch is reported only if no write occurred during the scan. If a write occurred, the scan is repeated in a snapshot.
+/// Without cheap snapshots, the bucket is skipped after three disturbed scans.
 /// </summary>
 internal sealed class CounterCheck(FsckScope scope)
 {
@@ -68,6 +68,12 @@ internal sealed class CounterCheck(FsckScope scope)
                 return;
             }
 
+            if (scope.Metadata.HasCheapSnapshots)
+            {
+                await VerifyInSnapshotAsync(bucket, cancellationToken);
+                return;
+            }
+
             if (attempt == Attempts)
             {
                 scope.Run.CountSkipped();
@@ -75,7 +81,7 @@ internal sealed class CounterCheck(FsckScope scope)
             }
 
             changes = current;
-            sum = await SumAsync(bucket, cancellationToken);
+            sum = await SumAsync(scope.Scanner, bucket, cancellationToken);
         }
     }
 
@@ -84,13 +90,17 @@ internal sealed class CounterCheck(FsckScope scope)
     private static bool Matches(BucketUsage counters, BucketUsage sum) =>
         counters.IsComplete ? counters == sum : counters.Counters == sum.Counters;
 
-    private async ValueTask<BucketUsage> SumAsync(BucketRecord bucket, CancellationToken cancellationToken)
+    private static async ValueTask<BucketUsage> SumAsync(
+        StoreScanner scanner,
+        BucketRecord bucket,
+        CancellationToken cancellationToken
+    )
     {
         var sum = Zero;
-        await foreach (var upload in scope.Scanner.UploadsAsync(bucket.BucketId, cancellationToken))
+        await foreach (var upload in scanner.UploadsAsync(bucket.BucketId, cancellationToken))
         {
             var partBytes = 0L;
-            await foreach (var page in scope.Scanner.PartsAsync(upload.UploadId, cancellationToken))
+            await foreach (var page in scanner.PartsAsync(upload.UploadId, cancellationToken))
             {
                 partBytes += page.Sum(part => part.Size);
             }
@@ -98,12 +108,29 @@ internal sealed class CounterCheck(FsckScope scope)
             sum = AddUpload(sum, partBytes);
         }
 
-        await foreach (var page in scope.Scanner.VersionsAsync(bucket.BucketId, cancellationToken))
+        await foreach (var page in scanner.VersionsAsync(bucket.BucketId, cancellationToken))
         {
             sum = page.Aggregate(sum, Add);
         }
 
         return sum;
+    }
+
+    private async ValueTask VerifyInSnapshotAsync(BucketRecord bucket, CancellationToken cancellationToken)
+    {
+        await using var snapshot = await scope.Metadata.OpenSnapshotAsync(cancellationToken);
+        if ((await snapshot.FindBucketAsync(bucket.Name, cancellationToken))?.BucketId != bucket.BucketId)
+        {
+            return;
+        }
+
+        // No data is read, so the scan need not hold back garbage collection.
+        var sum = await SumAsync(new StoreScanner(snapshot, new ReaderRegistry()), bucket, cancellationToken);
+        var counters = await snapshot.GetUsageAsync(bucket.BucketId, cancellationToken);
+        if (!Matches(counters, sum))
+        {
+            await ReportAsync(bucket, counters, sum, cancellationToken);
+        }
     }
 
     private async ValueTask ReportAsync(

@@ -20,7 +20,11 @@ internal sealed record FsckSettings(
     bool IsDeep = false,
     bool MayRepair = false,
     StorageTiers? Tiers = null
-);
+)
+{
+    /// <inheritdoc cref="ScrubSettings.OmitsOfflineDisks"/>
+    public bool OmitsOfflineDisks { get; init; }
+}
 
 /// <summary>
 /// Checks that the metadata and the stored object data (blobs) are consistent. Three phases check the object and part records, the owner

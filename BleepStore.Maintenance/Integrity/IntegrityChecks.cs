@@ -54,11 +54,15 @@ internal sealed partial class IntegrityChecks : IHealthCondition
         _logger = logger;
         Scrub = new RunSlot("scrub", finding => OnFinding(finding, CorruptionSource.Scrub), OnCompleted, time);
         Fsck = new RunSlot("fsck", finding => OnFinding(finding, CorruptionSource.Fsck), OnCompleted, time);
+        Replica = new RunSlot("replica", finding => OnFinding(finding, CorruptionSource.Fsck), OnCompleted, time);
     }
 
     public RunSlot Scrub { get; }
 
     public RunSlot Fsck { get; }
+
+    /// <summary>This node's part of an fsck that runs on another node.</summary>
+    public RunSlot Replica { get; }
 
     public ScrubProgress Progress { get; }
 
@@ -95,13 +99,15 @@ internal sealed partial class IntegrityChecks : IHealthCondition
     /// <param name="readsTiers">True to also read the data in tiers.</param>
     /// <param name="isScheduled">True if an unavailable tier must not fail the scrub, which the schedule would then repeat within minutes.</param>
     /// <param name="leavesTiers">See <see cref="ScrubSettings.LeavesTiers"/>.</param>
+    /// <param name="omitsOfflineDisks">See <see cref="ScrubSettings.OmitsOfflineDisks"/>.</param>
     public CheckRun? TryStartScrub(
         long bytesPerSecond,
         bool withChecksums,
         bool fromStart,
         bool readsTiers = false,
         bool isScheduled = false,
-        bool leavesTiers = false
+        bool leavesTiers = false,
+        bool omitsOfflineDisks = false
     ) =>
         Scrub.TryStart(
             (run, cancellationToken) =>
@@ -111,6 +117,7 @@ internal sealed partial class IntegrityChecks : IHealthCondition
                         Tiers = _tiers,
                         IsSuspect = _corruption.Includes,
                         LeavesTiers = leavesTiers,
+                        OmitsOfflineDisks = omitsOfflineDisks,
                     },
                     readsTiers,
                     isScheduled,
@@ -120,13 +127,16 @@ internal sealed partial class IntegrityChecks : IHealthCondition
         );
 
     /// <summary>Starts a read-only fsck. Returns null if one is already running.</summary>
-    public CheckRun? TryStartFsck(bool readsTiers = false) =>
+    public CheckRun? TryStartFsck(bool readsTiers = false, bool omitsOfflineDisks = false) =>
         Fsck.TryStart(
             async (run, cancellationToken) =>
             {
                 var owned = ListOwnedTiers(readsTiers);
                 await new Fsck(_metadata, _storage, _reader, _readers, _time).RunAsync(
-                    new FsckSettings(_boot, Tiers: readsTiers ? _tiers : null),
+                    new FsckSettings(_boot, Tiers: readsTiers ? _tiers : null)
+                    {
+                        OmitsOfflineDisks = omitsOfflineDisks,
+                    },
                     run,
                     cancellationToken
                 );
@@ -134,11 +144,15 @@ internal sealed partial class IntegrityChecks : IHealthCondition
             }
         );
 
+    /// <summary>Starts to verify this node's metadata replica. Returns null if that is already running.</summary>
+    public CheckRun? TryStartReplicaCheck() => Replica.TryStart((_, token) => _metadata.VerifyAsync(token).AsTask());
+
     /// <summary>Cancels running checks and waits for them to end.</summary>
     public async Task StopAsync()
     {
         await Scrub.StopAsync();
         await Fsck.StopAsync();
+        await Replica.StopAsync();
     }
 
     private async Task ScrubAsync(

@@ -60,7 +60,10 @@ internal sealed class OrphanCheck(FsckScope scope)
         }
         catch (StorageUnavailableException e) when (e.IsPartialListing)
         {
-            scope.Run.AddLimitation($"{e.Message} Unreferenced blobs on those disks are not reported.");
+            if (!scope.Settings.OmitsOfflineDisks)
+            {
+                scope.Run.AddLimitation($"{e.Message} Unreferenced blobs on those disks are not reported.");
+            }
         }
 
         await CheckAsync(batch, cancellationToken);

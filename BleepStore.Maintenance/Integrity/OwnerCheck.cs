@@ -9,7 +9,7 @@ namespace BleepStore.Maintenance.Integrity;
 /// </summary>
 internal sealed class OwnerCheck(FsckScope scope)
 {
-    private const int OwnersPerPage = 1000;
+    public const int OwnersPerPage = 1000;
 
     public async ValueTask RunAsync(CancellationToken cancellationToken)
     {

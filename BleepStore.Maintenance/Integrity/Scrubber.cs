@@ -31,6 +31,9 @@ internal sealed record ScrubSettings(
 
     /// <summary>True if another node answers for the tiers, so that their unread blobs are no limitation of this scrub.</summary>
     public bool LeavesTiers { get; init; }
+
+    /// <summary>True if the caller already reports the check as incomplete because of offline disks.</summary>
+    public bool OmitsOfflineDisks { get; init; }
 }
 
 /// <summary>
@@ -71,7 +74,7 @@ internal sealed class Scrubber(
         var tiers = new TierReads(settings.Tiers, settings.ReadsTiers, settings.IsSuspect);
         var probe = new SegmentProbe(reader.WithInlineBodiesFrom(readAhead.FindInlineBodyAsync), throttle, tiers);
         var expected = (await metadata.CountAllAsync(cancellationToken)).Bytes;
-        run.AddLimitation(_shards?.FindLimitation());
+        run.AddLimitation(settings.OmitsOfflineDisks ? null : _shards?.FindLimitation());
         run.Begin("bytes", settings.After is null ? expected : 0);
         await foreach (var page in ListOwnersAsync(settings.After, cancellationToken))
         {

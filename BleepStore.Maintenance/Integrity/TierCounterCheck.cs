@@ -1,9 +1,10 @@
+using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 
 namespace BleepStore.Maintenance.Integrity;
 
-/// <summary>Compares the counters of each storage tier with a scan of the owner rows. A mismatch is skipped if a write occurred during the scan.</summary>
+/// <summary>Compares the counters of each storage tier with a scan of the owner rows. After a write during the scan, only a snapshot can decide.</summary>
 /// <param name="changes">The store's change counter when the scan started.</param>
 internal sealed class TierCounterCheck(FsckScope scope, long changes)
 {
@@ -22,14 +23,7 @@ internal sealed class TierCounterCheck(FsckScope scope, long changes)
 
     public async ValueTask VerifyAsync(CancellationToken cancellationToken)
     {
-        var counters = await scope.Metadata.ListTierUsageAsync(cancellationToken);
-        var wrong = counters
-            .Keys.Union(_found.Keys, StringComparer.Ordinal)
-            .Select(tier =>
-                (Tier: tier, Counted: counters.GetValueOrDefault(tier), Found: _found.GetValueOrDefault(tier))
-            )
-            .Where(row => row.Counted != row.Found)
-            .ToList();
+        var wrong = await CompareAsync(scope.Metadata, cancellationToken);
         if (wrong.Count == 0)
         {
             return;
@@ -38,8 +32,13 @@ internal sealed class TierCounterCheck(FsckScope scope, long changes)
         await Task.Delay(CounterCheck.PublishDelay, scope.Time, cancellationToken);
         if ((await scope.Metadata.ReadActivityAsync(cancellationToken)).Changes != changes)
         {
-            scope.Run.CountSkipped();
-            return;
+            if (!scope.Metadata.HasCheapSnapshots)
+            {
+                scope.Run.CountSkipped();
+                return;
+            }
+
+            wrong = await CompareInSnapshotAsync(cancellationToken);
         }
 
         foreach (var (tier, counted, found) in wrong)
@@ -57,6 +56,37 @@ internal sealed class TierCounterCheck(FsckScope scope, long changes)
         }
     }
 
+    private async ValueTask<List<Difference>> CompareAsync(IMetadataStore metadata, CancellationToken cancellationToken)
+    {
+        var counters = await metadata.ListTierUsageAsync(cancellationToken);
+        return
+        [
+            .. counters
+                .Keys.Union(_found.Keys, StringComparer.Ordinal)
+                .Select(tier => new Difference(tier, counters.GetValueOrDefault(tier), _found.GetValueOrDefault(tier)))
+                .Where(row => row.Counted != row.Found),
+        ];
+    }
+
+    private async ValueTask<List<Difference>> CompareInSnapshotAsync(CancellationToken cancellationToken)
+    {
+        await using var snapshot = await scope.Metadata.OpenSnapshotAsync(cancellationToken);
+        _found.Clear();
+        for (UInt128? after = null; ; )
+        {
+            var page = await snapshot.ListBlobOwnersAsync(after, OwnerCheck.OwnersPerPage, cancellationToken);
+            Add(page);
+            if (page.Length < OwnerCheck.OwnersPerPage)
+            {
+                return await CompareAsync(snapshot, cancellationToken);
+            }
+
+            after = page[^1].BlobId;
+        }
+    }
+
     private static string Describe(TierUsage usage) =>
         $"{usage.Blobs} blobs, {usage.Versions} versions and {usage.Bytes} bytes";
+
+    private sealed record Difference(string Tier, TierUsage Counted, TierUsage Found);
 }

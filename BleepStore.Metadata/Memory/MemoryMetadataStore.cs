@@ -85,6 +85,9 @@ public sealed class MemoryMetadataStore(long? maxBytes = null) : IMetadataStore
     }
 
     /// <inheritdoc/>
+    public bool HasCheapSnapshots => true;
+
+    /// <inheritdoc/>
     public ValueTask<IMetadataStore> OpenSnapshotAsync(CancellationToken cancellationToken)
 #pragma warning disable CA2000 // The caller disposes.
         =>

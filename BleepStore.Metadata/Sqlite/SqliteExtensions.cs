@@ -50,8 +50,13 @@ internal static class SqliteExtensions
 
     /// <summary>Runs <c>PRAGMA quick_check</c> or <c>PRAGMA integrity_check</c>. Returns true or throws.</summary>
     /// <exception cref="SqliteException">The database is corrupt.</exception>
-    public static bool Verify(this SqliteDatabase database, string pragma)
+    public static bool Verify(
+        this SqliteDatabase database,
+        string pragma,
+        CancellationToken cancellationToken = default
+    )
     {
+        using var interrupt = cancellationToken.Register(() => raw.sqlite3_interrupt(database.Handle));
         using var statement = new SqliteStatement(database, pragma);
         var result = statement.First(static row => row.Text(0)) ?? "no result";
         return result == "ok" ? true : throw new SqliteException(raw.SQLITE_CORRUPT, result);

@@ -1,5 +1,3 @@
-using SQLitePCL;
-
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>
@@ -101,9 +99,6 @@ public sealed partial class SqliteMetadataStore
         }
     }
 
-    private static bool RunCheck(SqliteQueries queries, (string Pragma, CancellationToken Cancellation) check)
-    {
-        using var interrupt = check.Cancellation.Register(() => raw.sqlite3_interrupt(queries.Database.Handle));
-        return queries.Database.Verify(check.Pragma);
-    }
+    private static bool RunCheck(SqliteQueries queries, (string Pragma, CancellationToken Cancellation) check) =>
+        queries.Database.Verify(check.Pragma, check.Cancellation);
 }

@@ -27,6 +27,9 @@ public sealed partial class SqliteMetadataStore
     internal ILoggedDatabase Logging => new SqliteLogging(_path, _writer, _queue);
 
     /// <inheritdoc/>
+    public bool HasCheapSnapshots => true;
+
+    /// <inheritdoc/>
     public async ValueTask<IMetadataStore> OpenSnapshotAsync(CancellationToken cancellationToken)
     {
         ObjectDisposedException.ThrowIf(_disposed != 0, this);

@@ -1,4 +1,6 @@
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Tests.Storage;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Cluster;
 
@@ -20,13 +22,18 @@ public sealed class ClusterCheckTests
         var repaired = await cluster.Nodes[0].RunSuccessfullyAsync("check", "--deep");
 
         repaired.ShouldContain("no damage found, 1 repaired");
+        foreach (var node in cluster.Nodes[1..])
+        {
+            node.Server.Services.GetRequiredService<IntegrityChecks>().Replica.Run!.State.ShouldBe(CheckState.Done);
+        }
+
         await cluster.Nodes[2].StopAsync();
         var (exitCode, output) = await cluster.Nodes[0].RunAsync("check", "--deep");
         exitCode.ShouldBe(ExitCodes.Failure, output);
         output.ShouldContain("the data on node n2 was not verified");
         (exitCode, output) = await cluster.Nodes[0].RunAsync("check");
         exitCode.ShouldBe(ExitCodes.Failure, output);
-        output.ShouldContain("n2");
+        output.ShouldContain("the metadata replica on node n2 was not verified");
         output.ShouldContain("did not complete");
     }
 }

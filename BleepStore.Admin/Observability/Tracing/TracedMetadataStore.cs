@@ -39,6 +39,8 @@ internal sealed class TracedMetadataStore(IMetadataStore inner, ReadOnlyMode? re
 
     public int MaxSegments => inner.MaxSegments;
 
+    public bool HasCheapSnapshots => inner.HasCheapSnapshots;
+
     public ValueTask<(long AsOf, ImmutableArray<ServerRecord> Servers)> ListServersAsync(
         CancellationToken cancellationToken
     ) => inner.ListServersAsync(cancellationToken);

@@ -46,6 +46,24 @@ public sealed class ReplicaCorruptionTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_verification_reports_a_corrupt_page_and_the_replica_is_replaced()
+    {
+        await FillAndStopFirstNodeAsync();
+        var node = _nodes.Start(0);
+        await AssertIntactAsync(node);
+        await node.VerifyAsync(Token);
+        BitFlips.InText(FirstFile, "value-550");
+
+        await Should.ThrowAsync<BleepStore.Metadata.MetadataUnavailableException>(() =>
+            node.VerifyAsync(Token).AsTask()
+        );
+
+        await TestTimeout.UntilAsync(() => !File.Exists(FirstFile));
+        await AssertIntactAsync(node);
+        await node.VerifyAsync(Token);
+    }
+
+    [Fact]
     public async Task A_corrupt_replica_stays_out_of_service_and_on_disk_until_a_peer_returns()
     {
         await FillAndStopFirstNodeAsync();

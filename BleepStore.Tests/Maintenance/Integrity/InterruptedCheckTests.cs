@@ -71,6 +71,37 @@ public sealed class InterruptedCheckTests : IAsyncDisposable
         }
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public async Task The_counters_are_verified_although_every_scan_is_disturbed(int error)
+    {
+        await FillAsync();
+        var adjust = new AdjustCounters
+        {
+            Time = Now(),
+            BucketId = _bucketId,
+            Objects = error,
+            Bytes = 0,
+        };
+        await _metadata.ExecuteAsync(adjust, Token);
+        var metadata = InterruptedStore.Around<IMetadataStore>(
+            _metadata,
+            new Interruption(call => call < 200, () => PutAsync($"0-{_blobs}"))
+        );
+        var run = new CheckRun("check", TimeProvider.System.GetUtcNow());
+        var reader = new ObjectReader(metadata, _storage);
+
+        await new Fsck(metadata, _storage, reader, _readers, TimeProvider.System).RunAsync(
+            new FsckSettings(new NodeBoot(Node: 0, Boot: 1)),
+            run,
+            Token
+        );
+
+        run.GetTotals().Skipped.ShouldBe(0);
+        run.Findings().Select(finding => finding.Kind).ShouldBe(Enumerable.Repeat(FindingKind.CountersWrong, error));
+    }
+
     /// <summary>Runs a check that is interrupted before one of its calls. Returns the number of calls that it made.</summary>
     private async Task<int> CheckAsync(int before, Func<Task> action, bool scrub)
     {

@@ -175,6 +175,7 @@ public sealed class LiveCheckTests : IDisposable
                 var ended = view["scrub"] ?? view;
                 ended["state"]!.GetValue<string>().ShouldBe("done", ended.ToJsonString());
                 ended["findings"]!.AsArray().ShouldBeEmpty(ended.ToJsonString());
+                ended["skipped"]!.GetValue<int>().ShouldBe(0, ended.ToJsonString());
             }
         }
 
