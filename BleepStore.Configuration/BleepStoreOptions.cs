@@ -65,6 +65,9 @@ internal sealed record BleepStoreOptions
     /// <summary>The effective value and source of every setting, for <c>/admin/config</c>.</summary>
     public ImmutableArray<EffectiveSetting> Effective { get; init; } = [];
 
+    /// <summary>Where each declared policy is written, by key.</summary>
+    public Dictionary<string, PolicyOrigin> PolicyOrigins { get; init; } = [];
+
     /// <summary>The secrets that a running server reads again from their files.</summary>
     public SecretFiles Secrets { get; init; } = new();
 

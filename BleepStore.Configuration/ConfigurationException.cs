@@ -14,6 +14,9 @@ internal sealed class ConfigurationException(ImmutableArray<string> lines) : Exc
     /// <summary>The environment variables that the file needs but that have no value. Empty unless they cause all of the errors.</summary>
     public ImmutableArray<string> MissingVariables { get; init; } = [];
 
+    /// <summary>The keys of the required settings that no source has. Empty unless they cause all of the errors.</summary>
+    public ImmutableArray<string> MissingSettings { get; init; } = [];
+
     /// <summary>True if a command lacks the service's variables or secret files, which it would not need if the server were running.</summary>
     public bool NeedsRunningServer { get; init; }
 }

@@ -103,6 +103,7 @@ internal static class ConfigurationLoader
             ? options with
             {
                 Effective = settings.Effective,
+                PolicyOrigins = settings.Policies,
             }
             : throw new ConfigurationException([.. settings.Errors]);
     }
@@ -222,11 +223,15 @@ internal static class ConfigurationLoader
             ? options with
             {
                 Effective = settings.Effective,
+                PolicyOrigins = settings.Policies,
                 Secrets = settings.Secrets,
                 Warnings = warnings,
                 KeyWarnings = settings.Warnings,
             }
-            : throw new ConfigurationException([.. settings.Errors, .. warnings]);
+            : throw new ConfigurationException([.. settings.Errors, .. warnings])
+            {
+                MissingSettings = settings.MissingSettings,
+            };
     }
 
     // A server keeps using the disks that it has recorded, even if the configuration lists none.

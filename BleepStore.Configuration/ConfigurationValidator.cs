@@ -62,7 +62,7 @@ internal static class ConfigurationValidator
             var (set, missing) = server.TlsCertificate is null
                 ? ("server.tls.key", "server.tls.cert")
                 : ("server.tls.cert", "server.tls.key");
-            settings.Reject(set, $"requires {missing}.");
+            settings.Reject(set, $"requires {missing}.", required: missing);
         }
     }
 
@@ -98,7 +98,8 @@ internal static class ConfigurationValidator
             settings.Reject(
                 exposed,
                 "the well-known default credentials are accepted on loopback only; set auth.access_key and auth.secret_key "
-                    + "(BLEEPSTORE__AUTH__ACCESS_KEY, BLEEPSTORE__AUTH__SECRET_KEY), or auth.allow_default_credentials: true."
+                    + "(BLEEPSTORE__AUTH__ACCESS_KEY, BLEEPSTORE__AUTH__SECRET_KEY), or auth.allow_default_credentials: true.",
+                required: "auth.secret_key"
             );
         }
 

@@ -152,9 +152,9 @@ internal sealed class DeclarationRoutes(
         }
 
         var values = new Dictionary<string, SourcedValue>(StringComparer.OrdinalIgnoreCase);
-        foreach (var (key, value, origin) in sent.Settings)
+        foreach (var setting in sent.Settings)
         {
-            values[key.Replace('.', ':')] = new(value, origin);
+            values[setting.Key.Replace('.', ':')] = setting.ToValue();
         }
 
         // Applying the server's own file shows that it, or a file that it names, has changed.

@@ -8,9 +8,12 @@ namespace BleepStore.Configuration.Declarations;
 
 /// <summary>One value of a declared entry.</summary>
 /// <param name="Key">The dot-separated key, such as <c>auth.users.0.secret_key</c>.</param>
-/// <param name="Source">The file and line, for error messages.</param>
+/// <param name="Source">The file and line, for error messages. A file without a line means that the value is its whole text.</param>
 internal sealed record DeclaredSetting(string Key, string Value, string Source)
 {
+    public SourcedValue ToValue() =>
+        new(Value, Source) { IsWholeFile = Source.Length > 0 && !Source.Split(':')[^1].All(char.IsAsciiDigit) };
+
     public override string ToString() => $"DeclaredSetting {{ Key = {Key} }}";
 }
 
@@ -53,6 +56,11 @@ internal sealed record DeclarationFile(DeclaredSetting[] Settings, string[] Othe
             if (error is not null)
             {
                 errors.Add($"{setting.Key} ({setting.Source}): {error}".ReplaceLineEndings(" "));
+            }
+
+            if (DeclaredKeys.IsPolicy(path) && DeclaredKeys.NamesFile(setting.Value))
+            {
+                setting = setting with { Source = setting.Value.Trim() };
             }
 
             return setting with

@@ -210,10 +210,10 @@ internal sealed class DeclaredBucketReader(
         }
 
         var isInline = !DeclaredKeys.NamesFile(text);
-        (string Path, string Text)? file = null;
         try
         {
-            file = isInline ? null : (text, settings.ReadFile(text));
+            (string Path, string Text)? file = isInline ? null : (text, settings.ReadFile(text));
+            settings.AddPolicy($"{entry}.{setting}", file);
             document = Declaration.IsNone(text) ? null : convert(file?.Text.Trim() ?? text);
             return true;
         }
@@ -223,7 +223,6 @@ internal sealed class DeclaredBucketReader(
                 $"{entry}.{setting}",
                 $"the {setting} setting of bucket {name} is invalid.",
                 e,
-                file,
                 hidesValue: true
             );
         }

@@ -98,17 +98,19 @@ internal sealed class DeclaredIdentityReader(SettingReader settings, string entr
         }
 
         const string Requirement = "must be a JSON policy or the path to a policy file.";
-        (string Path, string Text)? file = null;
         try
         {
-            file = text.TrimStart().StartsWith('{') ? null : (text, settings.ReadFile(text));
+            (string Path, string Text)? file = text.TrimStart().StartsWith('{')
+                ? null
+                : (text, settings.ReadFile(text));
+            settings.AddPolicy(key, file);
             var document = (file?.Text ?? text).Trim();
             _ = PolicyDocument.Parse(Declaration.Expand(document), kind);
             return document;
         }
         catch (PolicyException e)
         {
-            settings.RejectPolicy(key, Requirement, e, file, hidesValue: text.Length > MaxShownPolicy);
+            settings.RejectPolicy(key, Requirement, e, hidesValue: text.Length > MaxShownPolicy);
         }
         catch (Exception e)
             when (e is IOException or UnauthorizedAccessException or ArgumentException or ConfigurationException)

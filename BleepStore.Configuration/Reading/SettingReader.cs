@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using BleepStore.Common;
 using BleepStore.Configuration.Sources;
 using BleepStore.Configuration.Values;
@@ -33,6 +32,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     private readonly List<string> _ignoredSections = [];
     private readonly List<string> _errors = [];
     private readonly List<string> _policyErrors = [];
+    private readonly Dictionary<int, string> _missingByError = [];
     private readonly List<EffectiveSetting> _effective = [];
     private readonly SettingTree _tree = new(configuration);
     private string? _assumedTrue;
@@ -54,6 +54,13 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
 
     /// <summary>The <see cref="Errors"/> that are within a policy, and so do not depend on any other setting.</summary>
     public IReadOnlyList<string> PolicyErrors => _policyErrors;
+
+    /// <inheritdoc cref="ConfigurationException.MissingSettings"/>
+    public ImmutableArray<string> MissingSettings =>
+        _missingByError.Count == _errors.Count ? [.. _missingByError.Values.Distinct(StringComparer.Ordinal)] : [];
+
+    /// <summary>Where the policies read so far are written, by key.</summary>
+    public Dictionary<string, PolicyOrigin> Policies { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The first warning about each key, in key order.</summary>
     public ImmutableArray<string> Warnings => [.. _warnings.Values];
@@ -359,31 +366,43 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     /// <summary>Records a validation error for a key.</summary>
     /// <param name="reason">The explanation, printed after the key, value and source.</param>
     /// <param name="isSecret">True when the value must not be shown.</param>
-    public void Reject(string key, string reason, bool isSecret = false) =>
+    /// <param name="required">Another key whose absence may be the cause.</param>
+    public void Reject(string key, string reason, bool isSecret = false, string? required = null)
+    {
         AddError($"{Describe(key, isSecret)}: {reason}");
+        BlameIfMissing(key);
+        BlameIfMissing(required ?? key);
+    }
 
-    /// <summary>Records an error within a policy, with its file and line.</summary>
+    /// <summary>Records where the policy at a key is written.</summary>
     /// <param name="file">The path and text of the policy's own file, or null if the setting holds the policy.</param>
-    public void RejectPolicy(
-        string key,
-        string reason,
-        PolicyException error,
-        (string Path, string Text)? file,
-        bool hidesValue
-    )
+    public void AddPolicy(string key, (string Path, string Text)? file)
     {
         var provider = configuration.Providers.LastOrDefault(source => source.TryGet(PathOf(key), out _));
-        var place = file is var (path, text)
-            ? string.Create(CultureInfo.InvariantCulture, $"{path}:{PolicyLines.Find(text, error)}")
-            : (provider as ISettingOrigin)?.OriginOf(PathOf(key), error);
-        var suffix = place is null || place == OriginOf(key) ? "" : $" (at {place})";
-        Reject(key, $"{reason} {error.Explanation}{suffix}", hidesValue);
+        Policies[key] = new PolicyOrigin(provider as ISettingOrigin, PathOf(key), file);
+    }
+
+    /// <summary>Records an error within a policy that <see cref="AddPolicy"/> has recorded, with its file and line.</summary>
+    public void RejectPolicy(string key, string reason, PolicyException error, bool hidesValue)
+    {
+        Reject(key, $"{reason} {error.Explanation}{Policies[key].Describe(error)}", hidesValue);
         _policyErrors.Add(_errors[^1]);
     }
 
     /// <summary>Records an error for a key that is missing or has no single value, with the source of a value at or next to it.</summary>
-    public void RejectNear(string key, string reason) =>
+    public void RejectNear(string key, string reason)
+    {
         AddError($"{key} ({FindOriginBelow(key) ?? FindOriginBelow(key[..key.LastIndexOf('.')])}): {reason}");
+        BlameIfMissing(key);
+    }
+
+    private void BlameIfMissing(string key)
+    {
+        if (FindOriginBelow(key) is null)
+        {
+            _missingByError[_errors.Count - 1] = key;
+        }
+    }
 
     /// <summary>
     /// If a section is off only because its <c>enabled</c> key is absent, records an error for every key that would be unknown if it were

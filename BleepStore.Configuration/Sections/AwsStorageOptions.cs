@@ -51,7 +51,11 @@ internal sealed record AwsStorageOptions(
 
         if (options.AccessKeyId is null != options.SecretAccessKey is null)
         {
-            settings.Reject(key + ".access_key_id", $"must be set together with {key}.secret_access_key.");
+            settings.Reject(
+                key + ".access_key_id",
+                $"must be set together with {key}.secret_access_key.",
+                required: key + ".secret_access_key"
+            );
         }
 
         return options with

@@ -180,7 +180,11 @@ internal sealed class KeyServiceReader(SettingReader settings, IReadOnlyDictiona
         );
         if (accessKey is null != secretKey is null)
         {
-            settings.Reject(section + ".access_key_id", $"must be set together with {section}.secret_access_key.");
+            settings.Reject(
+                section + ".access_key_id",
+                $"must be set together with {section}.secret_access_key.",
+                required: section + ".secret_access_key"
+            );
         }
 
         var keys = settings.WatchAwsKeys(section);

@@ -1,3 +1,5 @@
+using System.Globalization;
+using BleepStore.S3.Rules.Policies;
 using Microsoft.Extensions.Configuration;
 
 namespace BleepStore.Configuration.Sources;
@@ -7,6 +9,9 @@ internal readonly record struct SourcedValue(string Value, string Origin)
 {
     /// <summary>The secret file that holds the value, if it can be read again.</summary>
     public string? File { get; init; }
+
+    /// <summary>True if the value is the whole text of the file that <see cref="Origin"/> names.</summary>
+    public bool IsWholeFile { get; init; }
 }
 
 /// <summary>An in-memory configuration source for environment variables and command-line flags.</summary>
@@ -30,6 +35,11 @@ internal sealed class FixedSource(IReadOnlyDictionary<string, SourcedValue> valu
         public IEnumerable<string> Paths => Data.Keys;
 
         public string OriginOf(string path) => _values.TryGetValue(path, out var value) ? value.Origin : "";
+
+        public string? OriginOf(string path, PolicyException error) =>
+            _values.GetValueOrDefault(path) is { IsWholeFile: true } file
+                ? string.Create(CultureInfo.InvariantCulture, $"{file.Origin}:{PolicyLines.Find(file.Value, error)}")
+                : null;
 
         public string? FindFile(string path) => _values.GetValueOrDefault(path).File;
     }

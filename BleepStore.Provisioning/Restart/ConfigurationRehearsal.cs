@@ -1,4 +1,6 @@
+using System.Collections.Immutable;
 using BleepStore.Configuration;
+using BleepStore.Configuration.Declarations;
 
 namespace BleepStore.Provisioning.Restart;
 
@@ -47,6 +49,15 @@ internal sealed class ConfigurationRehearsal(RestartSubject server, RehearsalFin
             return Unverified($"a secret is not mounted for the running server ({string.Join(' ', e.Lines)})");
         }
     }
+
+    /// <summary>
+    /// Returns true if the running server has all of these missing settings, so that they may have moved to the next environment. That does not
+    /// explain a configuration file that is empty or gone.
+    /// </summary>
+    public bool MayHaveMoved(ImmutableArray<string> missing) =>
+        !missing.IsEmpty
+        && missing.All(key => server.Options.Effective.Any(setting => setting.Key == key && setting.Origin is not null))
+        && DeclarationFile.FindHash(server.Options.ConfigurationFile) is not null;
 
     // systemd and container runtimes provide these files when they start the service, so a running server does not see new ones.
     private bool IsMountedAtStart(string path)

@@ -16,7 +16,11 @@ internal static class RestartFindings
     private static StatusFinding DescribeFailure(RestartFailure failure)
     {
         var finding = StatusKinds.RestartWouldFail.Create(failure.Message);
-        return finding with { Action = finding.Action with { Text = failure.Action } };
+        return finding with
+        {
+            Action = finding.Action with { Text = failure.Action },
+            BlocksRestart = !failure.IsOngoing,
+        };
     }
 
     private static StatusFinding[] DescribePending(RestartReport report)
@@ -32,7 +36,10 @@ internal static class RestartFindings
         {
             Text = "Undo the change, or restart only after 'bleepstore restart check' passes.",
         };
-        return [report.Failures.Length == 0 ? finding : finding with { Action = held }];
+        return
+        [
+            Array.TrueForAll(report.Failures, failure => failure.IsOngoing) ? finding : finding with { Action = held },
+        ];
     }
 
     private static StatusFinding DescribeWarning(RestartReport report, string warning) =>

@@ -47,6 +47,15 @@ internal sealed class RestartRehearsal(RestartSubject server)
                 await RunStepsAsync(options, cancellationToken);
             }
         }
+        catch (ConfigurationException e) when (configuration.MayHaveMoved(e.MissingSettings))
+        {
+            // The next values are unknown, so no setting is known to change.
+            _pending = [];
+            _findings.Unverified.Add(
+                $"The configuration no longer has {string.Join(", ", e.MissingSettings)}, so a restart succeeds only if the next environment supplies it. "
+                    + "Run 'bleepstore config check' in that environment."
+            );
+        }
         catch (MetadataUnavailableException e) when (Metadata != server.Store.Metadata)
         {
             // A cluster node lists its peers over the running server's connections, which a restart would replace.
@@ -70,7 +79,6 @@ internal sealed class RestartRehearsal(RestartSubject server)
         {
             PendingSettings = _pending,
             Effects = _effects.Describe(server.Declarations),
-            Changes = [.. _effects.Changes.Take(RestartEffects.MaxListed)],
             Files = configuration.Files,
         };
     }

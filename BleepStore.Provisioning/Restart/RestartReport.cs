@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using BleepStore.Configuration;
-using BleepStore.Provisioning.Store.Declarations;
 
 namespace BleepStore.Provisioning.Restart;
 
@@ -48,14 +47,6 @@ internal sealed record RestartReport(
         init;
     }
 
-    /// <summary>The first changes behind <see cref="Effects"/>. They are not sent to other nodes.</summary>
-    [JsonIgnore]
-    public DeclaredChange[] Changes
-    {
-        get => field ?? [];
-        init;
-    }
-
     public static RestartReport Without(string result, string reason) =>
         new(result, Failures: [], [reason], Expiries: []);
 
@@ -79,6 +70,10 @@ internal sealed record RestartFailure(string Step, string Message, bool Starts)
         get => field ?? RestartStep.Find(Step).Action;
         init;
     }
+
+    /// <summary>True if the running server has the same outage, so that a restart would make nothing worse. It is not sent to other nodes.</summary>
+    [JsonIgnore]
+    public bool IsOngoing { get; init; }
 }
 
 /// <summary>The end of a Vault token or secret ID.</summary>

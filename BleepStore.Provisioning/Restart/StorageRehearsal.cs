@@ -18,7 +18,7 @@ internal sealed class StorageRehearsal(
     RehearsalFindings findings
 )
 {
-    private static readonly TimeSpan UnusedTierTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ShortTierTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Throws, or records a failure and returns false, if the server would not start.</summary>
     public async Task<bool> CheckPrimaryAsync(CancellationToken cancellationToken)
@@ -59,7 +59,10 @@ internal sealed class StorageRehearsal(
             var name = tier.Definition.Name;
             if (problem is not null && used.Contains(name))
             {
-                findings.Failures.Add(RestartStep.Tiers.Fail($"Tier {name}: {problem}", starts: true));
+                var isDown = IsDown(tier);
+                var note = isDown ? " The running server cannot read it either, and would start without it." : "";
+                var failure = RestartStep.Tiers.Fail($"Tier {name}: {problem}{note}", starts: true);
+                findings.Failures.Add(failure with { IsOngoing = isDown });
             }
             else if (problem is not null)
             {
@@ -69,6 +72,8 @@ internal sealed class StorageRehearsal(
             }
         }
     }
+
+    private bool IsDown(TierOptions tier) => server.Store.Tiers.Find(tier.Definition.Name) is { IsReadable: false };
 
     private bool CheckCode(PoolContext pool)
     {
@@ -91,9 +96,9 @@ internal sealed class StorageRehearsal(
 
     private async Task<string?> FindProblemAsync(TierOptions tier, bool holdsData, CancellationToken cancellationToken)
     {
-        // The check's own time limit would turn an unused tier into a failure.
+        // The check's own time limit would turn an unused tier, or a known outage, into an obstacle to a restart.
         using var timeout = new CancellationTokenSource(
-            holdsData ? Timeout.InfiniteTimeSpan : UnusedTierTimeout,
+            holdsData && !IsDown(tier) ? Timeout.InfiniteTimeSpan : ShortTierTimeout,
             environment.Time
         );
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);

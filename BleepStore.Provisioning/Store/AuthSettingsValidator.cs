@@ -27,7 +27,10 @@ internal sealed class AuthSettingsValidator(IMetadataStore metadata, RootKey roo
             throw new ConfigurationException(
                 "auth.secret_key is not set, but this store has its own credentials. Starting would replace them with the well-known default credentials. "
                     + "Start the server with the store's auth settings. To replace the root credentials, set auth.access_key and auth.secret_key explicitly."
-            );
+            )
+            {
+                MissingSettings = ["auth.secret_key"],
+            };
         }
 
         if (
@@ -41,7 +44,10 @@ internal sealed class AuthSettingsValidator(IMetadataStore metadata, RootKey roo
         {
             throw new ConfigurationException(
                 "auth.access_key is not set, but this store has its own root access key. Starting would disable that key. Set auth.access_key explicitly."
-            );
+            )
+            {
+                MissingSettings = ["auth.access_key"],
+            };
         }
 
         var root = await RootAccount.ResolveAsync(metadata, auth.AccessKey, cancellationToken);

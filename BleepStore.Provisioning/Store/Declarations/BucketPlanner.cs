@@ -308,7 +308,7 @@ internal sealed class BucketPlanner(
 
         var subject = $"the policy setting of bucket {bucket.Name}";
         var bound = await binder.BindAsync(
-            scope.Expand(text),
+            text,
             PolicyKind.Bucket,
             stored,
             declared.Entry + ".policy",

@@ -71,7 +71,7 @@ internal sealed class IdentityPlanner(
             {
                 var subject = $"the trust policy of role {declared.Name}";
                 document = await binder.BindAsync(
-                    document!,
+                    declared.Document!,
                     PolicyKind.Trust,
                     current?.Document,
                     declared.Entry + ".trust_policy",

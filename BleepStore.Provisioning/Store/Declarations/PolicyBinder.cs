@@ -1,3 +1,4 @@
+using BleepStore.Configuration.Declarations;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Rules.Policies;
@@ -20,11 +21,12 @@ internal sealed class PolicyBinder(
             .ToDictionary(AccountNumber.Of, StringComparer.Ordinal);
 
     /// <summary>Returns the text to store. Adds an error to the plan for each principal that will not exist.</summary>
+    /// <param name="written">The policy as it is declared, with its placeholders.</param>
     /// <param name="current">The stored policy, which is returned if it needs no change.</param>
     /// <param name="key">The configuration key, for errors.</param>
     /// <param name="subject">Names the policy in errors.</param>
     public async Task<string> BindAsync(
-        string text,
+        string written,
         PolicyKind kind,
         string? current,
         string key,
@@ -32,6 +34,8 @@ internal sealed class PolicyBinder(
         CancellationToken cancellationToken
     )
     {
+        var text = scope.Expand(written);
+
         // An unchanged policy keeps its IDs for the principals that are not declared. Resolving their names again would grant access to a
         // new user who has the name of a deleted one.
         var kept =
@@ -39,11 +43,12 @@ internal sealed class PolicyBinder(
                 ? PrincipalBinding.IdsOf(current)
                 : null;
         var ids = new Dictionary<string, string>(kept ?? [], StringComparer.Ordinal);
-        foreach (
-            var entry in PolicyDocument
-                .Parse(text, kind)
-                .Statements.SelectMany(statement => statement.Principals?.Entries ?? [])
-        )
+        var principals = PolicyDocument
+            .Parse(text, kind)
+            .Statements.SelectMany(
+                (statement, index) => (statement.Principals?.Entries ?? []).Select(entry => (index, entry))
+            );
+        foreach (var (statement, entry) in principals)
         {
             var exists = entry.Kind != PrincipalKind.Identity && (!entry.IsCanonicalId || IsAccount(entry.Name));
             if (
@@ -69,8 +74,9 @@ internal sealed class PolicyBinder(
 
             if (!exists && kept is null)
             {
+                var place = Locate(key, written, statement, entry.Name);
                 plan.Errors.Add(
-                    $"{scope.Describe(key)}: {subject} names an account, user or role that does not exist: {entry.Name}"
+                    $"{scope.Describe(key)}: {subject} names an account, user or role that does not exist: {entry.Name}{place}"
                 );
             }
         }
@@ -78,6 +84,17 @@ internal sealed class PolicyBinder(
         return kept is not null && ids.All(id => kept.GetValueOrDefault(id.Key) == id.Value)
             ? current!
             : PrincipalBinding.WithIds(text, ids);
+    }
+
+    private string? Locate(string key, string written, int statement, string principal)
+    {
+        // The search for the line expands the placeholder with the default number.
+        const string Root = Declaration.RootPlaceholder;
+        var token = written.Contains(principal, StringComparison.Ordinal)
+            ? principal
+            : principal.Replace(scope.Expand(Root), Declaration.Expand(Root), StringComparison.Ordinal);
+        var error = new PolicyException("Unknown principal.") { Place = new PolicyPlace(statement, token) };
+        return scope.Options.PolicyOrigins.GetValueOrDefault(key)?.Describe(error);
     }
 
     private bool IsAccount(string id) => stored.Accounts.ContainsKey(id) || scope.AccountOf(id) == id;

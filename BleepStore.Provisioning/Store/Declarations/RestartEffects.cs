@@ -9,7 +9,7 @@ namespace BleepStore.Provisioning.Store.Declarations;
 internal sealed record RestartEffects(DeclaredChange[] Changes, string[] Warnings)
 {
     /// <summary>The number of changes, and of warnings, that a report lists.</summary>
-    public const int MaxListed = 100;
+    private const int MaxListed = 100;
 
     public static readonly RestartEffects None = new([], []);
 

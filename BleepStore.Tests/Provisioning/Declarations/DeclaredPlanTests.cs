@@ -203,6 +203,32 @@ public sealed class DeclaredPlanTests : IAsyncDisposable
         error.Message.ShouldContain($"(at {file}:{line})");
     }
 
+    [Theory]
+    [InlineData(
+        "server: {buckets: [{name: files, policy: FILE}]}",
+        """ "s3:GetObject", "Resource": "arn:aws:s3:::files/*" """
+    )]
+    [InlineData("auth: {roles: [{name: app, trust_policy: FILE}]}", """ "sts:AssumeRole" """)]
+    public async Task An_unknown_principal_names_the_policy_file_and_its_line(string entry, string action)
+    {
+        var policy = """
+            {"Version": "2012-10-17", "Statement": [{
+              "Effect": "Allow", "Action": ACTION,
+              "Principal": {"AWS": [
+                "arn:aws:iam::${root_account}:root",
+                "arn:aws:iam::${root_account}:user/nobody"]}}]}
+            """.Replace("ACTION", action, StringComparison.Ordinal);
+        var file = _site.Write("policy.json", policy);
+        var yaml = entry.Replace("FILE", file, StringComparison.Ordinal);
+        await _site.StartAsync();
+
+        var applied = await _site.RunAsync(2, "config", "apply", _site.Write("bad.yaml", yaml));
+        var started = await Should.ThrowAsync<ConfigurationException>(() => _site.StartAsync(yaml));
+
+        applied.ShouldContain($"user/nobody (at {file}:5)");
+        started.Message.ShouldContain($"user/nobody (at {file}:5)");
+    }
+
     [Fact]
     public async Task A_plan_lists_the_dropped_access_that_stays_until_it_ends()
     {

@@ -59,7 +59,12 @@ public sealed class RestartOracleTests : IAsyncDisposable
         ["a mistyped root key file"] = ("root_key", bed =>
             bed.Edit("encryption.root_key_file", bed.PathOf("none.key"))
         ),
-        ["removed root credentials"] = ("declarations", bed => bed.Edit("auth.", value: null)),
+        ["a new user without a secret"] = ("configuration", bed => bed.Edit("auth.users.0.access_key", "app")),
+        ["a removed secret beside a misspelled key"] = ("configuration", bed =>
+        {
+            bed.Edit("auth.secret_key", value: null);
+            bed.Edit("server.regoin", "eu-west-1");
+        }),
         ["a group in an unknown account"] = ("declarations", DeclareGroupInUnknownAccount),
         ["a comment"] = (null, bed => File.AppendAllText(bed.ConfigFile, "\n# Reviewed.\n")),
         ["another bucket"] = (null, bed => bed.Edit("server.buckets", "files,more")),
@@ -162,6 +167,25 @@ public sealed class RestartOracleTests : IAsyncDisposable
         _bed.Configure = options => options.Variables["NEW_TOKEN"] = "the-next-admin-token";
 
         await _bed.ShouldBeUnverifiedAsync("has no value for NEW_TOKEN");
+    }
+
+    [Theory]
+    [InlineData("auth.secret_key", RestartBed.Secret)]
+    [InlineData("auth.access_key", "admin")]
+    [InlineData("auth.users.0.secret_key", "the-secret-of-the-app")]
+    public async Task A_required_setting_that_has_moved_to_the_next_environment_is_unverified(string key, string value)
+    {
+        _bed.Settings["auth.users.0.id"] = "app";
+        _bed.Settings["auth.users.0.access_key"] = "app";
+        _bed.Settings["auth.users.0.secret_key"] = "the-secret-of-the-app";
+        await StartAsync();
+
+        _bed.Edit(key, value: null);
+        var variable = "BLEEPSTORE__" + key.Replace(".", "__", StringComparison.Ordinal).ToUpperInvariant();
+        _bed.Configure = options => options.Variables[variable] = value;
+
+        await _bed.ShouldBeUnverifiedAsync($"no longer has {key}");
+        (await _bed.CanReadAsync()).ShouldBeTrue();
     }
 
     [Fact]
