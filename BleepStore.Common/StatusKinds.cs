@@ -248,7 +248,10 @@ internal static class StatusKinds
     public static readonly StatusKind EventsPaused = Define(
         "events_paused",
         Error,
-        Read("Make the event target reachable.", "docs/operate/troubleshooting.md#events-do-not-arrive"),
+        Read(
+            "Make the event target reachable, and check its credentials. Put a changed password in its secret file, or else in the configuration and restart.",
+            "docs/operate/troubleshooting.md#events-do-not-arrive"
+        ),
         check: "queue"
     );
     public static readonly StatusKind EventsUndelivered = Define(

@@ -229,6 +229,7 @@ public sealed class BreakageTests : IAsyncDisposable
     }
 
     [Theory]
+    [InlineData(HttpStatusCode.Unauthorized)]
     [InlineData(HttpStatusCode.ServiceUnavailable)]
     [InlineData(HttpStatusCode.BadRequest)]
     public async Task The_event_target_fails(HttpStatusCode response)
@@ -242,6 +243,11 @@ public sealed class BreakageTests : IAsyncDisposable
         _store.Settings["queue.max_attempts"] = "1";
         await _store.StartAsync();
         await _store.PutAsync("key", [1]);
+
+        if (response == HttpStatusCode.Unauthorized)
+        {
+            (await _store.Server.WaitForFindingAsync(kind)).Action.Text.ShouldContain("password");
+        }
 
         await ShouldCureAsync(kind, () => response = HttpStatusCode.OK);
 
@@ -270,7 +276,20 @@ public sealed class BreakageTests : IAsyncDisposable
         var cured = await _store.Server.ReadOverviewAsync();
 
         broken.Findings!.ShouldContain(finding => finding.Code == StatusKinds.TierUnavailable.Code);
+        broken.Restart!.Obstacles.ShouldBeEmpty("a restart would not make the outage worse");
         cured.Problems.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_working_tier_gets_a_wrong_path()
+    {
+        var path = _directory.Join("tier");
+        _store.Configure += options => options.AddLocalTier("cold", "STANDARD_IA", path);
+        await _store.StartAsync();
+        await PutInTierAsync("key");
+        _onDisk.Set("storage.tiers.0.local.root_dir", _directory.Join("typo"));
+
+        (await _store.Server.WaitForFindingAsync(StatusKinds.RestartWouldFail)).BlocksRestart.ShouldBeTrue();
     }
 
     [Fact]
@@ -282,6 +301,9 @@ public sealed class BreakageTests : IAsyncDisposable
         pool.Unmount(pool.Disks[1]);
 
         await pool.Server.WaitForFindingAsync(StatusKinds.DiskOffline);
+        var (exitCode, output) = await pool.Server.RunCommandAsync("check", "--deep");
+        exitCode.ShouldBe(ExitCodes.Failure, output);
+        output.Split(pool.Disks[1]).Length.ShouldBe(2, $"the check must name the disk once: {output}");
         (await pool.Server.RunCommandAsync("status", "--wait", "--timeout", "1s")).ExitCode.ShouldBe(1);
         await StatusProbe.ShouldCureAsync(() => pool.Server, StatusKinds.DiskOffline);
         await pool.RunAsync(0, "status", "--wait", "--timeout", "30s");
