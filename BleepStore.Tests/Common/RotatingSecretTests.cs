@@ -75,6 +75,17 @@ public sealed class RotatingSecretTests
     }
 
     [Fact]
+    public void A_reload_of_a_half_written_file_does_not_lock_out_the_complete_secret()
+    {
+        _file = "ne";
+        _secret.Reload();
+        _file = "new";
+
+        _secret.Verify("new").ShouldBeTrue();
+        _secret.Verify("ne").ShouldBeFalse();
+    }
+
+    [Fact]
     public async Task A_replaced_client_is_closed_after_its_last_request()
     {
         await using var clients = new RotatingClient<MemoryStream>(_secret, _ => new MemoryStream());
