@@ -96,12 +96,8 @@ internal static class CarriedProperties
             && ReplicationProgress.Parse(value) is { } pause
         )
         {
-            // An import can omit the bucket, or merge into a database in which the destination has a state of its own.
             var queue = ReplicationQueue.Parse(name[ReplicationQueue.ProgressRoot.Length..]);
-            await target.ExecuteAsync(
-                new UpdateReplicationProgress(pause.Bucket, queue, current => current ?? pause) { Time = now },
-                cancellationToken
-            );
+            await PauseAsync(target, queue, pause, now, cancellationToken);
             return;
         }
 
@@ -121,6 +117,25 @@ internal static class CarriedProperties
         {
             throw new InvalidDataException(
                 $"Another process changed the store property {name}. Stop all servers and try again."
+            );
+        }
+    }
+
+    // An import gives buckets new IDs. It can also omit the bucket, or merge into a database in which the destination has a state of its own.
+    private static async Task PauseAsync(
+        IMetadataStore target,
+        ReplicationQueue exported,
+        ReplicationProgress pause,
+        DateTimeOffset now,
+        CancellationToken cancellationToken
+    )
+    {
+        if (await target.FindBucketAsync(pause.Bucket, cancellationToken) is { } bucket)
+        {
+            var queue = exported with { BucketId = bucket.BucketId };
+            await target.ExecuteAsync(
+                new UpdateReplicationProgress(pause.Bucket, queue, current => current ?? pause) { Time = now },
+                cancellationToken
             );
         }
     }

@@ -121,6 +121,9 @@ public sealed class StoreClaimTests : IAsyncLifetime
     {
         await _original.RunSuccessfullyAsync("replication", "pause");
         await _bucket.PutAsync("waiting");
+
+        // An import numbers the buckets in name order, so this one changes the ID of the paused one.
+        await _original.Server.Client.PutBucketAsync("archive", TestContext.Current.CancellationToken);
         await _original.StopAsync();
         var saved = _directory.Join("saved");
         var copy = _copy = _original.At(_directory.Join("copy"));
