@@ -8,12 +8,17 @@ using BleepStore.Transfer.Backups.Targets;
 namespace BleepStore.Admin.Local;
 
 /// <summary>Publishes the server's runtime file, and signs in the connections of the commands that have read it (ADR 69).</summary>
-internal sealed partial class LocalAccess(BleepStoreOptions options, ILogger<LocalAccess> logger) : IDisposable
+internal sealed partial class LocalAccess(BleepStoreOptions options, TimeProvider time, ILogger<LocalAccess> logger)
+    : IDisposable
 {
     private static readonly string[] ProxyHeaders = ["Forwarded", "X-Forwarded-For", "X-Real-IP", "Via"];
 
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
+
+    private readonly Lock _lock = new();
     private volatile RuntimeRecord? _record;
     private FileStream? _file;
+    private ITimer? _timer;
 
     /// <summary>Writes the runtime file, which exists until the server is disposed. Logs a warning if no directory accepts it.</summary>
     public void Publish(
@@ -30,6 +35,7 @@ internal sealed partial class LocalAccess(BleepStoreOptions options, ILogger<Loc
             {
                 _record ??= Describe(port, adminPort, flags, environment);
                 _file = RuntimeFiles.Create(directory, _record);
+                _timer = time.CreateTimer(_ => Restore(directory), state: null, CheckInterval, CheckInterval);
                 Log.Published(logger, _file.Name);
                 return;
             }
@@ -79,10 +85,41 @@ internal sealed partial class LocalAccess(BleepStoreOptions options, ILogger<Loc
         return true;
     }
 
-    public void Dispose() => _file?.Dispose();
+    public void Dispose()
+    {
+        lock (_lock)
+        {
+            _timer?.Dispose();
+            _file?.Dispose();
+            _file = null;
+        }
+    }
 
     private static bool IsSameHost(IPAddress remote, IPAddress own) =>
         IPAddress.IsLoopback(remote) || remote.Equals(own);
+
+    // By default, systemd-logind deletes a regular user's files in /dev/shm when that user logs out, even if a service still runs.
+    private void Restore(string directory)
+    {
+        lock (_lock)
+        {
+            if (_file is not { } deleted || _record is not { } record || File.Exists(deleted.Name))
+            {
+                return;
+            }
+
+            try
+            {
+                _file = RuntimeFiles.Create(directory, record);
+                deleted.Dispose();
+                Log.Published(logger, _file.Name);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                // The next check tries again.
+            }
+        }
+    }
 
     private RuntimeRecord Describe(
         int port,

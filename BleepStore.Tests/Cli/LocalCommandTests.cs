@@ -195,6 +195,25 @@ public sealed class LocalCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task A_deleted_runtime_file_is_written_again_until_the_server_stops()
+    {
+        var time = new FakeTimeProvider(TimeProvider.System.GetUtcNow());
+        await using (await StartAsync("a", options => options.Time = time))
+        {
+            await File.WriteAllTextAsync(FileOf("a"), "server: [", Token);
+            File.Delete(RuntimeFiles.List(Variables).ShouldHaveSingleItem().Path);
+
+            time.Advance(TimeSpan.FromSeconds(5));
+
+            var (exitCode, output) = await RunAsync($"user list --config {FileOf("a")}");
+            exitCode.ShouldBe(0, output);
+        }
+
+        time.Advance(TimeSpan.FromSeconds(5));
+        RuntimeFiles.List(Variables).ShouldBeEmpty();
+    }
+
+    [Fact]
     public async Task Another_process_on_the_port_of_a_killed_server_receives_only_a_nonce()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
