@@ -147,7 +147,7 @@ internal static class StatusKinds
         "restart_changes_declarations",
         Warning,
         Read(
-            "Make the configuration file say what you want to keep.",
+            "If the file is right, restart the server, or run 'bleepstore config apply FILE --prune-own'. Otherwise, correct the file.",
             "docs/reference/declarations.md#marks-and-restarts"
         )
     );
@@ -203,7 +203,7 @@ internal static class StatusKinds
         "declared_key_expiring",
         Warning,
         Read(
-            "Replace the key or change its expires_at in the file that declares it, and apply that file.",
+            "Change the date or replace the entry in the file that declares it, and apply that file.",
             "docs/reference/declarations.md#identities"
         )
     );
@@ -211,7 +211,7 @@ internal static class StatusKinds
         "user_access_expiring",
         Warning,
         Run(
-            "Give its clients a new key if they still need access, and then run",
+            "A new key for this user would expire too. If its clients still need access, give them one from 'bucket create --key'. Then run",
             "user delete {0} --force --account {1}"
         )
     );

@@ -43,6 +43,12 @@ internal sealed class ExpiringKeys(IMetadataStore metadata, TimeProvider time)
         return findings;
     }
 
+    // Deleting a declared entry would last only until its file is applied again.
+    private static StatusKind SelectKind(CredentialOrigin origin, StatusKind undeclared) =>
+        origin is CredentialOrigin.Configuration or CredentialOrigin.Applied
+            ? StatusKinds.DeclaredKeyExpiring
+            : undeclared;
+
     private async IAsyncEnumerable<Expiry> EnumerateAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var accounts = new HashSet<string>(StringComparer.Ordinal);
@@ -56,9 +62,10 @@ internal sealed class ExpiringKeys(IMetadataStore metadata, TimeProvider time)
             // The keys of OpenID Connect users are short-lived by design, and their owners renew them.
             if (key is { Active: true, RoleSession: null, ExpiresAt: { } at })
             {
-                var isDeclared = key.Origin is CredentialOrigin.Configuration or CredentialOrigin.Applied;
-                var kind = isDeclared ? StatusKinds.DeclaredKeyExpiring : StatusKinds.AccessKeyExpiring;
-                yield return new Expiry(at, kind, $"The access key {key.AccessKey}", key.AccessKey, key.AccountId);
+                var kind = SelectKind(key.Origin, StatusKinds.AccessKeyExpiring);
+                var owner = key.IsAccountRoot ? $"account {key.AccountId}" : $"user {key.PrincipalId}";
+                var subject = $"The access key {key.AccessKey} of {owner}";
+                yield return new Expiry(at, kind, subject, key.AccessKey, key.AccountId);
             }
         }
 
@@ -70,7 +77,8 @@ internal sealed class ExpiringKeys(IMetadataStore metadata, TimeProvider time)
                 if (user.InlinePolicies.Values.Select(PolicyExpiry.Find).Min() is { } at)
                 {
                     var subject = $"The access of user {user.Name}";
-                    yield return new Expiry(at, StatusKinds.UserAccessExpiring, subject, user.Name, account);
+                    var kind = SelectKind(user.Origin, StatusKinds.UserAccessExpiring);
+                    yield return new Expiry(at, kind, subject, user.Name, account);
                 }
             }
         }

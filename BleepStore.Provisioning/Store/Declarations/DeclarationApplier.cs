@@ -142,6 +142,7 @@ internal sealed class DeclarationApplier(DeclarationScope scope)
         {
             scope.Files.Plan(scope.DeclaredSubjects, pruning, plan);
             AddedAccess.Report(scope, identities.Merged, keys, plan);
+            ReportOtherSources(plan);
         }
 
         if (plan.Adopted.Count > 0)
@@ -152,6 +153,22 @@ internal sealed class DeclarationApplier(DeclarationScope scope)
         }
 
         return plan;
+    }
+
+    // The last file to be applied wins, so two files that disagree undo each other's changes.
+    private void ReportOtherSources(DeclarationPlan plan)
+    {
+        var shared = plan
+            .Changes.Where(change => change.Action == DeclaredChange.Update)
+            .Select(change => Subjects.EntryOf(change.Subject))
+            .Distinct(StringComparer.Ordinal)
+            .GroupBy(scope.FindOtherSource, StringComparer.Ordinal);
+        foreach (var source in shared.Where(source => source.Key is not null))
+        {
+            plan.Hints.Add(
+                $"These changed entries are also declared in {source.Key}, which can change them back: {Subjects.Abbreviate([.. source])}."
+            );
+        }
     }
 
     // Only the declared keys are kept whole, because a key's policy can be large.

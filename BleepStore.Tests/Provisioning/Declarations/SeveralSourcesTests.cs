@@ -101,6 +101,34 @@ public sealed class SeveralSourcesTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_plan_names_the_other_file_that_declares_an_entry_which_it_changes()
+    {
+        await _site.StartAsync();
+        var other = _site.Write("other.yaml", "auth: {groups: [{name: same}, {name: staff, buckets: {files: read}}]}");
+        await _site.RunAsync(0, "config", "apply", other);
+
+        var plan = await _site.ApplyAsync("auth: {groups: [{name: same}, {name: staff}]}", "--dry-run");
+
+        plan.ShouldContain($"also declared in {other}, which can change them back: group staff.");
+    }
+
+    [Fact]
+    public async Task The_status_gives_advice_that_lasts_for_a_declared_user_whose_access_expires()
+    {
+        await _site.StartAsync();
+        await _site.RunAsync(0, "bucket", "create", "files", "--key", "read", "--expires", "2d");
+        (await _site.RunAsync(0, "status")).ShouldContain("user delete");
+
+        await _site.ApplyAsync(
+            await _site.RunAsync(0, "config", "export", "--secrets-dir", _site.Join("secrets"), "--write-secrets")
+        );
+
+        var status = await _site.RunAsync(0, "status");
+        status.ShouldContain("declared_key_expiring");
+        status.ShouldNotContain("user delete");
+    }
+
+    [Fact]
     public async Task Each_file_prunes_only_its_own_entries_and_a_full_prune_names_their_sources()
     {
         const string Shared = "groups: [{name: shared}]";
