@@ -8,6 +8,10 @@ namespace BleepStore.Common;
 /// <param name="Findings">The findings that only this server can know.</param>
 internal sealed record ServerReport(string Version, string? Restart, StatusFinding[] Findings)
 {
+    /// <summary>The latest request for current reports that a stateless server has made or answered.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long Round { get; init; }
+
     /// <summary>Returns null if the text is absent or is not a report. Unknown fields, which a newer release may send, are ignored.</summary>
     public static ServerReport? Parse(string? json)
     {

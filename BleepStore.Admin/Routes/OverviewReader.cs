@@ -92,7 +92,7 @@ internal sealed class OverviewReader(
             : await ReadPartAsync("the cluster status", monitor.RefreshAsync, cancellationToken);
         var peers = await ReadPartAsync(
             "the other servers",
-            token => servers.ListPeersAsync(cluster.Value, token),
+            token => servers.ListPeersAsync(cluster.Value, verifies && isServing, token),
             cancellationToken
         );
         var counts = await counting;

@@ -19,10 +19,15 @@ internal static class StatusRegistration
             return;
         }
 
-        // The findings and the health monitor are resolved on first use, because both depend on the heartbeat.
+        // The callbacks resolve their services on first use, because those depend on the heartbeat.
         services.AddSingleton(provider => new ReportExchange(
             probes => provider.GetRequiredService<ServerFindings>().Summarize(probes),
             provider.GetRequiredService<HealthMonitor>,
+            () =>
+                provider
+                    .GetRequiredService<StoreServers>()
+                    .RehearseAsync(provider.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping),
+            () => provider.GetRequiredService<Heartbeat>().SendNow(),
             store.Metadata,
             provider.GetRequiredService<TraceAddress>(),
             provider.GetRequiredService<TimeProvider>()

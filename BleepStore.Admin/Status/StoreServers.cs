@@ -36,11 +36,16 @@ internal sealed class StoreServers(
 
     /// <summary>Lists the other servers.</summary>
     /// <param name="cluster">Null outside a cluster, or if its status could not be read.</param>
-    public async Task<KnownServer[]> ListPeersAsync(ClusterStatus? cluster, CancellationToken cancellationToken)
+    /// <param name="verifies">True to have stateless servers check themselves again first.</param>
+    public async Task<KnownServer[]> ListPeersAsync(
+        ClusterStatus? cluster,
+        bool verifies,
+        CancellationToken cancellationToken
+    )
     {
         if (exchange is not null)
         {
-            return await exchange.ListPeersAsync(cancellationToken);
+            return await exchange.ListPeersAsync(verifies, cancellationToken);
         }
 
         return [.. cluster?.Nodes.Where(node => node.Id != OwnName).Select(KnownServer.Of) ?? []];

@@ -77,7 +77,7 @@ public sealed record ServerRecord
     internal string? Report { get; init; }
 
     /// <summary>Identifies the server in a message.</summary>
-    internal string DisplayName => Node is null ? $"server {Name} (process {ProcessId})" : $"node {Node}";
+    internal string DisplayName => Node is null ? $"server {Name}#{Boot} (process {ProcessId})" : $"node {Node}";
 }
 
 /// <summary>The requests that a server cannot serve.</summary>

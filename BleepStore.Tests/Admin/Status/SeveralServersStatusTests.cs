@@ -82,9 +82,14 @@ public sealed class SeveralServersStatusTests
         first.Configure = options =>
             options.ConfigureServices = services => services.AddSingleton<IHealthCondition>(new FailedBackup());
         var disguise = new Disguise();
+        TestServerOptions? onDisk = null;
         second.Configure = options =>
+        {
+            onDisk = options;
+            options.HasRestartCheck = true;
             options.ConfigureServices = services =>
                 services.AddSingleton<IHealthCondition>(new FailedBackup()).AddSingleton<IHeartbeatPart>(disguise);
+        };
         await first.StartAsync();
         await second.StartAsync();
 
@@ -96,11 +101,26 @@ public sealed class SeveralServersStatusTests
             "Restart +Safe, one server at a time"
         );
 
+        // Each change must show in the very next status, because an operator restarts a server on its word.
+        onDisk!.Set("server.port", "mistyped");
+        var name = (await ReadNextAsync(StatusKinds.RestartWouldFail)).Servers.ShouldHaveSingleItem();
         disguise.IsOlder = true;
-        (await first.Server.WaitForFindingAsync(StatusKinds.ServerUnknown)).BlocksRestart.ShouldBeFalse();
-
+        (await ReadNextAsync(StatusKinds.ServerUnknown)).BlocksRestart.ShouldBeFalse();
         disguise.IsSilent = true;
-        (await first.Server.WaitForFindingAsync(StatusKinds.ServerUnresponsive)).BlocksRestart.ShouldBeTrue();
+        var view = await first.Server.ReadOverviewAsync();
+        view.Findings!.Single(finding => finding.Code == "server_unresponsive").BlocksRestart.ShouldBeTrue();
+        view.Findings!.First(finding => finding.Code == "settings_rolling_out").Message.ShouldContain(name);
+
+        async Task<StatusFinding> ReadNextAsync(StatusKind kind)
+        {
+            var reading = first.Server.ReadOverviewAsync();
+            await TestTimeout.UntilAsync(() =>
+            {
+                second.Server.Services.GetRequiredService<Heartbeat>().SendNow();
+                return reading.IsCompleted;
+            });
+            return (await reading).Findings!.Single(finding => finding.Code == kind.Code);
+        }
     }
 
     /// <summary>Makes a server's heartbeats look like those of release 0.4.0, or keeps them from arriving.</summary>

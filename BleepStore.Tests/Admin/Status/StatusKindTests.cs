@@ -3,6 +3,7 @@ using BleepStore.Admin.Status;
 using BleepStore.Api.CommandLine;
 using BleepStore.Cli;
 using BleepStore.Cluster;
+using BleepStore.Metadata.Records;
 using BleepStore.Tests.Cluster;
 using BleepStore.Tests.Support.Repository;
 
@@ -119,6 +120,28 @@ public sealed class StatusKindTests
         (server.Version, server.Restart).ShouldBe((null, KnownServer.Unknown));
         server.Findings.ShouldHaveSingleItem().Code.ShouldBe("server_unknown");
         cluster.Findings.Single(finding => finding.IsProblem).Servers.ShouldBe([server.Name]);
+    }
+
+    [Fact]
+    public void Every_server_ignores_the_record_of_a_killed_server_that_was_started_again()
+    {
+        ServerRecord[] servers =
+        [
+            At(1, "a", "http://a"),
+            At(2, "b", "http://b"),
+            At(3, "b", "http://b"),
+            At(4, "c", "http://a"),
+        ];
+
+        servers.Where(server => ReportExchange.IsReplaced(server, servers)).ShouldHaveSingleItem().Boot.ShouldBe(2u);
+
+        static ServerRecord At(uint boot, string host, string url) =>
+            new()
+            {
+                Boot = boot,
+                Name = host,
+                TraceUrl = url,
+            };
     }
 
     [Fact]
