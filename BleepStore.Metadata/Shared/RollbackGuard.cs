@@ -138,6 +138,8 @@ internal sealed class RollbackGuard(IRowStore inner, Action<string> fatal) : IRo
     public ValueTask<IRowReader> OpenSnapshotAsync(CancellationToken cancellationToken) =>
         BeginRequest().OpenSnapshotAsync(cancellationToken);
 
+    public ValueTask VerifyAsync(CancellationToken cancellationToken) => inner.VerifyAsync(cancellationToken);
+
     public ValueTask DisposeAsync() => inner.DisposeAsync();
 
     private static bool IsTracked(RowKey key) => (RowKind)key.Bytes[0] is RowKind.Control or RowKind.Lane;
