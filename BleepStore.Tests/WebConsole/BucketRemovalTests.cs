@@ -104,4 +104,28 @@ public sealed class BucketRemovalTests(ConsoleFixture bed) : ConsoleTest(bed)
             .S3Objects.ShouldHaveSingleItem()
             .Key.ShouldBe("kept.txt");
     }
+
+    [Fact]
+    public async Task An_opened_list_of_failures_stays_open_when_its_task_ends()
+    {
+        await SignInAsync("#/buckets");
+        await Page.EvaluateAsync(
+            """
+            async () => {
+              const { run } = await import('./lib/tasks.js');
+              run('Empty the bucket', 'trash', task => {
+                task.faults.push(['kept.txt', 'Locked']);
+                return new Promise(resolve => (window.endTask = resolve));
+              });
+            }
+            """
+        );
+        var tray = Page.GetByRole(AriaRole.Region, new() { Name = "Progress" });
+        await tray.GetByText("1 failed", new() { Exact = true }).ClickAsync();
+
+        await Page.EvaluateAsync("() => window.endTask()");
+
+        await tray.GetByText("1 task had errors").WaitForAsync();
+        (await tray.GetByText("kept.txt").IsVisibleAsync()).ShouldBeTrue();
+    }
 }

@@ -175,7 +175,7 @@ function line(task) {
       task.faults.length > 0 &&
         h(
           'details',
-          {},
+          { open: faults.querySelector('details')?.open },
           h('summary', {}, `${number(task.faults.length)} failed`),
           h(
             'ul',
