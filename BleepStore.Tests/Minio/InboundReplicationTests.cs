@@ -3,7 +3,6 @@ using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Storage.Gateways;
-using BleepStore.Tests.Support.Processes;
 using BleepStore.Tests.Support.Servers;
 using BleepStore.Tests.Transfer.Import;
 
@@ -12,7 +11,7 @@ namespace BleepStore.Tests.Minio;
 /// <summary>MinIO replicates into a server in MinIO mode.</summary>
 public sealed class InboundReplicationTests
 {
-    internal const string Bucket = "photos";
+    private const string Bucket = MinioReplication.Bucket;
 
     private const string Id = "c7543c2c-e2cf-48c0-b866-d73a9f0a54b4";
     private const string Time = "2024-01-02T03:04:05.597387695Z";
@@ -31,7 +30,8 @@ public sealed class InboundReplicationTests
             new PutBucketRequest { BucketName = Bucket, ObjectLockEnabledForBucket = true },
             Token
         );
-        await MigrateAsync(minio, "add", "--priority", "1", "--remote-bucket", RemoteBucketOf(server));
+        var replication = new MinioReplication(minio);
+        await replication.AddRuleAsync(server.Endpoint, server.AccessKey, server.SecretKey);
 
         var put = new PutObjectRequest
         {
@@ -53,9 +53,9 @@ public sealed class InboundReplicationTests
         );
         await PutPartsAsync(source, "parts", algorithm: null);
         await PutPartsAsync(source, "checksummed", ChecksumAlgorithm.SHA256);
-        await ConvergeAsync();
+        await replication.WaitAsync(() => CompareAsync(source, server.Client));
         var marker = (await source.DeleteObjectAsync(Bucket, "k", Token)).VersionId;
-        await ConvergeAsync();
+        await replication.WaitAsync(() => CompareAsync(source, server.Client));
 
         // The last steps of a live migration must accept what replication has written.
         var environment = ImportFixture.CreateEnvironment(MinioServer.AccessKey, MinioServer.SecretKey, server);
@@ -75,7 +75,7 @@ public sealed class InboundReplicationTests
             },
             Token
         );
-        await TestTimeout.UntilAsync(async () =>
+        await replication.WaitAsync("the tag of parts", async () =>
             (await server.Client.GetObjectMetadataAsync(Bucket, "parts", Token)).TagsCount == 1
         );
         var until = TimeProvider.System.GetUtcNow().UtcDateTime.Date.AddDays(2);
@@ -88,21 +88,18 @@ public sealed class InboundReplicationTests
             },
             Token
         );
-        await TestTimeout.UntilAsync(async () =>
+        await replication.WaitAsync("the retention of checksummed", async () =>
             (await server.Client.GetObjectMetadataAsync(Bucket, "checksummed", Token)).ObjectLockRetainUntilDate
             == until
         );
         await source.DeleteObjectAsync(Bucket, "k", marker, Token);
         await source.DeleteObjectAsync(Bucket, "k", first, Token);
-        await ConvergeAsync();
+        await replication.WaitAsync(() => CompareAsync(source, server.Client));
 
         (await ListAsync(server.Client)).Count.ShouldBe(3);
         (await server.Client.GetObjectMetadataAsync(Bucket, "k", Token)).ServerSideEncryptionMethod.ShouldBe(
             ServerSideEncryptionMethod.AES256
         );
-
-        Task ConvergeAsync() =>
-            TestTimeout.UntilAsync(async () => (await ListAsync(server.Client)).SetEquals(await ListAsync(source)));
     }
 
     [Fact]
@@ -115,7 +112,8 @@ public sealed class InboundReplicationTests
             new PutBucketRequest { BucketName = Bucket, ObjectLockEnabledForBucket = true },
             Token
         );
-        await MigrateAsync(minio, "add", "--priority", "1", "--remote-bucket", RemoteBucketOf(server));
+        var replication = new MinioReplication(minio);
+        await replication.AddRuleAsync(server.Endpoint, server.AccessKey, server.SecretKey);
         (string, string, string?)[] objects =
         [
             ("dir/", "", null),
@@ -138,9 +136,16 @@ public sealed class InboundReplicationTests
             );
         }
 
-        await TestTimeout.UntilAsync(async () => (await ListAsync(server.Client)).Count == 5);
+        await replication.WaitAsync(async () =>
+        {
+            var arrived = (await server.Client.ListVersionsAsync(Bucket, Token)).Versions ?? [];
+            return objects
+                .Select(item => item.Item1)
+                .Except(arrived.Select(version => version.Key), StringComparer.Ordinal);
+        });
+        (await ListAsync(server.Client)).Count.ShouldBe(5);
         (await ListAsync(server.Client)).ShouldBe(await ListAsync(source), ignoreOrder: true);
-        await MigrateAsync(minio, "rm", "--all", "--force");
+        await replication.RemoveRuleAsync();
 
         var environment = ImportFixture.CreateEnvironment(MinioServer.AccessKey, MinioServer.SecretKey, server);
         await ImportFixture.RunAsync(0, environment, minio.Endpoint, server.Endpoint, $"s3://{Bucket}");
@@ -229,24 +234,12 @@ public sealed class InboundReplicationTests
         (await ListAsync(server.Client)).Count.ShouldBe(1);
     }
 
-    private static string RemoteBucketOf(TestServer server) =>
-        $"http://{server.AccessKey}:{server.SecretKey}@{server.Endpoint.Authority}/{Bucket}";
-
-    internal static async Task MigrateAsync(MinioServer minio, string verb, params string[] options)
+    private static async Task<IEnumerable<object>> CompareAsync(AmazonS3Client source, AmazonS3Client target)
     {
-        using var home = new TemporaryDirectory();
-        await ToolProcess.RunSuccessfullyAsync(
-            new ToolCommand("mc", ["replicate", .. verb.Split(' '), $"old/{Bucket}", .. options])
-            {
-                Environment = new Dictionary<string, string>(StringComparer.Ordinal)
-                {
-                    ["HOME"] = home.Path,
-                    ["MC_HOST_old"] =
-                        $"http://{MinioServer.AccessKey}:{MinioServer.SecretKey}@{minio.Endpoint.Authority}",
-                },
-            },
-            Token
-        );
+        var arrived = await ListAsync(target);
+        var expected = await ListAsync(source);
+        var surplus = arrived.Except(expected, StringComparer.Ordinal).Select(version => $"the removal of {version}");
+        return expected.Except(arrived, StringComparer.Ordinal).Concat(surplus);
     }
 
     private static async Task<TestServer> StartAsync()

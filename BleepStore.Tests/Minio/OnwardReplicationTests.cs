@@ -18,7 +18,7 @@ public sealed class OnwardReplicationTests
     [Fact]
     public async Task Tags_and_locks_reach_a_third_bucket_and_MinIO_gets_no_copy_of_its_own_version()
     {
-        const string Origin = InboundReplicationTests.Bucket;
+        const string Origin = MinioReplication.Bucket;
         await using var minio = await MinioServer.StartAsync();
         await using var site = await StartAsync(options => options.Set("server.compatibility", "minio"), "third");
         var (server, client) = (site.Server, site.Server.Client);
@@ -27,14 +27,8 @@ public sealed class OnwardReplicationTests
             new PutBucketRequest { BucketName = Origin, ObjectLockEnabledForBucket = true },
             Token
         );
-        await InboundReplicationTests.MigrateAsync(
-            minio,
-            "add",
-            "--priority",
-            "1",
-            "--remote-bucket",
-            $"http://{server.AccessKey}:{server.SecretKey}@{server.Endpoint.Authority}/{Bucket}"
-        );
+        var replication = new MinioReplication(minio);
+        await replication.AddRuleAsync(server.Endpoint, server.AccessKey, server.SecretKey, Bucket);
         var target = new RemoteTarget("minio", minio.Endpoint.ToString(), MinioServer.AccessKey, [server.AccessKey])
         {
             Region = RemoteTarget.DefaultRegion,
@@ -72,7 +66,11 @@ public sealed class OnwardReplicationTests
                 Token
             )
         ).VersionId;
-        await TestTimeout.UntilAsync(async () => (await ListAsync(client, Bucket)).Count == 2);
+        string[] versions = [older, newer];
+        await replication.WaitAsync(async () =>
+            versions.Except(await ListAsync(client, Bucket), StringComparer.Ordinal)
+        );
+        (await ListAsync(client, Bucket)).Count.ShouldBe(2);
 
         var tags = new Tagging { TagSet = [new Tag { Key = "a", Value = "b" }] };
         await origin.PutObjectTaggingAsync(
@@ -85,7 +83,7 @@ public sealed class OnwardReplicationTests
             },
             Token
         );
-        await TestTimeout.UntilAsync(async () =>
+        await replication.WaitAsync("the tag of k", async () =>
             (await client.GetObjectMetadataAsync(Bucket, "k", Token)).TagsCount == 1
         );
         await client.PutObjectLegalHoldAsync(

@@ -1,5 +1,4 @@
 using Amazon.S3;
-using Amazon.S3.Model;
 using BleepStore.S3.Accounts;
 using BleepStore.Tests.Minio;
 using BleepStore.Tests.Storage.Gateways;
@@ -10,10 +9,6 @@ namespace BleepStore.Tests.Transfer.Replication;
 /// <summary>Imports a real MinIO, or replicates to one that was the standby of the import's source.</summary>
 public sealed class ImportedMinioStandbyTests
 {
-    private const string Bucket = StandbyTakeover.Bucket;
-
-    private static CancellationToken Token => TestContext.Current.CancellationToken;
-
     [Fact]
     public async Task The_MinIO_standby_of_a_MinIO_is_taken_over()
     {
@@ -63,18 +58,13 @@ public sealed class ImportedMinioStandbyTests
     private static async Task ReplicateFromMinioAsync(MinioServer old, StandbyTakeover takeover)
     {
         var standby = takeover.Standby;
-        var url = $"http://{standby.AccessKey}:{standby.SecretKey}@{standby.Endpoint.Authority}/{Bucket}";
-        await InboundReplicationTests.MigrateAsync(old, "add", "--priority", "1", "--remote-bucket", url);
+        var versions = await takeover.Old.ListAsync();
+        var replication = new MinioReplication(old);
+        await replication.AddRuleAsync(standby.Endpoint, standby.AccessKey, standby.SecretKey);
 
         // Without a resync, MinIO would leave the existing versions to its scanner.
-        var rules = await takeover.Old.Client.GetBucketReplicationAsync(
-            new GetBucketReplicationRequest { BucketName = Bucket },
-            Token
-        );
-        var arn = rules.Configuration.Rules[0].Destination.BucketArn;
-        await InboundReplicationTests.MigrateAsync(old, "resync start", "--remote-bucket", arn);
-        var count = (await takeover.Old.ListAsync()).Count;
-        await TestTimeout.UntilAsync(async () => (await standby.ListAsync()).Count == count);
-        await InboundReplicationTests.MigrateAsync(old, "rm", "--all", "--force");
+        await replication.ResyncAsync(async () => versions.Except(await standby.ListAsync()));
+        await replication.RemoveRuleAsync();
+        (await standby.ListAsync()).ShouldBe(versions, ignoreOrder: true);
     }
 }
