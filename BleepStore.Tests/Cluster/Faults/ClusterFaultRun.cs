@@ -24,6 +24,9 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause,
 
     public static readonly TimeSpan Recovery = TimeSpan.FromSeconds(90);
 
+    /// <summary>Frees a client from a node that is paused or cut off. The checks after a round need every answer, so they wait longer.</summary>
+    private static readonly TimeSpan TimeoutDuringFaults = TimeSpan.FromSeconds(10);
+
     /// <summary>The executable of an older release, which all nodes run until the upgrade in the second round.</summary>
     private static readonly string? OtherRelease = Environment.GetEnvironmentVariable("BLEEPSTORE_OTHER_RELEASE");
 
@@ -153,7 +156,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause,
             // Older releases do not survive damage. The others must repair all of it before another node is damaged.
             var isDamaging = round % 2 == 0 && _isUpgraded;
             using var end = new CancellationTokenSource();
-            var requests = history.RunAsync(end.Token);
+            var requests = history.RunAsync(TimeoutDuringFaults, end.Token);
             crowd.Start(CancellationToken.None);
             await Task.Delay(_random.Next(200, 1500), CancellationToken.None);
             if (round == 1 && !_isUpgraded)

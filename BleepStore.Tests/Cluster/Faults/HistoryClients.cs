@@ -48,6 +48,14 @@ internal sealed class HistoryClients(CrashClient[] nodes, int seed, TimeSpan pau
         );
     }
 
+    /// <summary>Runs until canceled, and meanwhile abandons the requests that take longer than the timeout.</summary>
+    public async Task RunAsync(TimeSpan requestTimeout, CancellationToken end)
+    {
+        Recorder.RequestTimeout = requestTimeout;
+        await RunAsync(end);
+        Recorder.RequestTimeout = TestTimeout.Limit;
+    }
+
     /// <summary>
     /// Sends the same conditional write through all nodes at once, first with If-None-Match and then with If-Match. The nodes must be serving,
     /// so that exactly one write succeeds. Returns a description of any other result.

@@ -15,8 +15,6 @@ internal sealed class HistoryRecorder(CrashClient[] nodes)
 {
     private const int ForeignValue = -1;
 
-    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
-
     // Sizes for an inline object, a blob file, and a blob with several frames. Versions accumulate, so most of them are inline.
     private static readonly int[] Lengths = [100, 6_000, 150_000];
     private static readonly int[] VersionLengths = [.. Lengths, 100, 100, 100, 100, 100];
@@ -28,6 +26,8 @@ internal sealed class HistoryRecorder(CrashClient[] nodes)
     private int _lastNumber;
     private int _unanswered;
     private long _longest;
+
+    public TimeSpan RequestTimeout { get; set; } = TestTimeout.Limit;
 
     /// <summary>The number of requests with a known outcome, by kind.</summary>
     public IReadOnlyDictionary<string, int> Answered
