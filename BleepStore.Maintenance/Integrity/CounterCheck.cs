@@ -7,8 +7,8 @@ namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>
 /// Verifies a bucket's usage counters, such as its object count and total size, by scanning its versions and uploads. The scan is not
-/// atomic, so a mismatch is reported only if no write occurred during the scan. If a write occurred, the scan is repeated in a snapshot.
-/// Without cheap snapshots, the bucket is skipped after three disturbed scans.
+/// atomic, so a mismatch is confirmed in a snapshot. Without cheap snapshots, it is reported only if no write occurred during the scan,
+/// and the bucket is skipped after three disturbed scans.
 /// </summary>
 internal sealed class CounterCheck(FsckScope scope)
 {
@@ -60,17 +60,17 @@ internal sealed class CounterCheck(FsckScope scope)
                 return;
             }
 
+            if (scope.Metadata.HasCheapSnapshots)
+            {
+                await VerifyInSnapshotAsync(bucket, cancellationToken);
+                return;
+            }
+
             await Task.Delay(PublishDelay, scope.Time, cancellationToken);
             var current = (await scope.Metadata.ReadActivityAsync(cancellationToken)).Changes;
             if (current == changes)
             {
                 await ReportAsync(bucket, counters, sum, cancellationToken);
-                return;
-            }
-
-            if (scope.Metadata.HasCheapSnapshots)
-            {
-                await VerifyInSnapshotAsync(bucket, cancellationToken);
                 return;
             }
 

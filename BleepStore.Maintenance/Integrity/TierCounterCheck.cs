@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Maintenance.Integrity;
 
-/// <summary>Compares the counters of each storage tier with a scan of the owner rows. After a write during the scan, only a snapshot can decide.</summary>
+/// <summary>Compares the counters of each storage tier with a scan of the owner rows. A mismatch is confirmed in a snapshot, if that is cheap.</summary>
 /// <param name="changes">The store's change counter when the scan started.</param>
 internal sealed class TierCounterCheck(FsckScope scope, long changes)
 {
@@ -29,16 +29,18 @@ internal sealed class TierCounterCheck(FsckScope scope, long changes)
             return;
         }
 
-        await Task.Delay(CounterCheck.PublishDelay, scope.Time, cancellationToken);
-        if ((await scope.Metadata.ReadActivityAsync(cancellationToken)).Changes != changes)
+        if (scope.Metadata.HasCheapSnapshots)
         {
-            if (!scope.Metadata.HasCheapSnapshots)
+            wrong = await CompareInSnapshotAsync(cancellationToken);
+        }
+        else
+        {
+            await Task.Delay(CounterCheck.PublishDelay, scope.Time, cancellationToken);
+            if ((await scope.Metadata.ReadActivityAsync(cancellationToken)).Changes != changes)
             {
                 scope.Run.CountSkipped();
                 return;
             }
-
-            wrong = await CompareInSnapshotAsync(cancellationToken);
         }
 
         foreach (var (tier, counted, found) in wrong)

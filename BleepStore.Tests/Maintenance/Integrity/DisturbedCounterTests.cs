@@ -15,9 +15,14 @@ public sealed class DisturbedCounterTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
-    [InlineData("sqlite")]
-    [InlineData("local")]
-    public async Task Counters_are_neither_skipped_nor_reported_if_the_scan_has_missed_a_write(string engine)
+    [InlineData("sqlite", true)]
+    [InlineData("local", true)]
+    [InlineData("sqlite", false)]
+    [InlineData("local", false)]
+    public async Task Counters_are_neither_skipped_nor_reported_if_the_scan_has_missed_a_write(
+        string engine,
+        bool isPublished
+    )
     {
         using var directory = new TemporaryDirectory();
         await using var store = new TestDeployment(Directory.CreateDirectory(directory.Join("data")).FullName);
@@ -50,6 +55,12 @@ public sealed class DisturbedCounterTests
             },
             Token
         );
+        if (!isPublished)
+        {
+            // If the writer stalls between its commit and its publication, the change counter seems not to have moved.
+            changes = (await metadata.ReadActivityAsync(Token)).Changes;
+        }
+
         await new CounterCheck(scope).VerifyAsync(bucket!, CounterCheck.Zero, changes, Token);
         await new TierCounterCheck(scope, changes).VerifyAsync(Token);
 
