@@ -82,8 +82,7 @@ internal sealed class NodeScrubs(OpenedStore store, IntegrityChecks checks, Scru
     {
         try
         {
-            using var client = store.Cluster!.Health.Connect(node);
-            var (status, text) = await client.SendScrubAsync(method, query, cancellationToken);
+            var (status, text) = await store.Cluster!.Health.SendScrubAsync(node, method, query, cancellationToken);
             return status switch
             {
                 HttpStatusCode.OK or HttpStatusCode.Accepted => new AdminResponse((int)status, JsonElement.Parse(text)),

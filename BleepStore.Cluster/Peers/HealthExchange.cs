@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text.Json.Serialization;
 using BleepStore.Cluster.Members;
 using Microsoft.AspNetCore.Http;
@@ -73,6 +74,19 @@ internal sealed class HealthExchange(
 
     /// <summary>Lets peers control this node's scrub with <see cref="PeerClient.SendScrubAsync"/>.</summary>
     public void PublishScrub(RequestDelegate handler) => server.MapScrub(handler);
+
+    /// <inheritdoc cref="PeerClient.SendScrubAsync"/>
+    public async Task<(HttpStatusCode Status, string Body)> SendScrubAsync(
+        ClusterPeer node,
+        HttpMethod method,
+        string query,
+        CancellationToken cancellationToken
+    )
+    {
+        // One failed poll leaves the node unchecked, so a node that is busy with its scrub gets time for the TLS handshake.
+        using var client = new PeerClient(node, certificates, time, connect: PeerSockets.ConnectAsync);
+        return await client.SendScrubAsync(method, query, cancellationToken);
+    }
 
     /// <summary>Creates a client with a connection of its own, which the caller must dispose.</summary>
     public PeerClient Connect(ClusterPeer node) => new(node, certificates, time);
