@@ -268,7 +268,10 @@ public sealed class VaultLoginTests : IDisposable
 
     private VaultLogin AppRole(VaultServer vault) =>
         new(
-            new VaultConnection(new Uri(vault.Address), vaultNamespace: null, vault.CaFile),
+            new VaultConnection(new Uri(vault.Address), vaultNamespace: null, vault.CaFile)
+            {
+                Timeout = TestTimeout.Limit,
+            },
             VaultMethod.AppRole,
             "approle",
             "server",
