@@ -53,8 +53,11 @@ internal sealed class PostgresHost : IAsyncDisposable
     public ValueTask DisposeAsync() => _pools.DisposeAsync();
 
     // The server or a pooler has refused the session, or Npgsql has no password to send. Network errors have an inner exception.
+    // Class 57 means that the session was terminated or that the server is restarting, which says nothing about the credentials.
     private static bool MayBeWrongCredentials(Exception e) =>
-        e is PostgresException or NpgsqlException { InnerException: null };
+        e is PostgresException error
+            ? !error.SqlState.StartsWith("57", StringComparison.Ordinal)
+            : e is NpgsqlException { InnerException: null };
 
     private async ValueTask<NpgsqlConnection> OpenAsync(Pools pools, CancellationToken cancellationToken)
     {
