@@ -1,3 +1,4 @@
+using System.Runtime.ExceptionServices;
 using System.Security.Cryptography;
 using System.Text;
 
@@ -24,15 +25,17 @@ internal enum SecretEvent
 /// <param name="read">Returns the file's secret, or why it is unusable. Null if the secret does not come from a file.</param>
 internal sealed class RotatingSecret(string initial, Func<(string? Secret, string? Error)>? read = null)
 {
-    /// <summary>Failed logins read the file, and try its secret, at most this often.</summary>
+    /// <summary>While no secret works, logins read the file, and try its secret, only after this pause.</summary>
     public static readonly TimeSpan RereadInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _lock = new();
+    private readonly AsyncLocal<string?> _attempted = new();
     private volatile string _value = initial;
     private volatile string _accepted = initial;
     private volatile string _latest = initial;
     private string? _reportedRejection;
-    private long? _rereadAt;
+    private volatile bool _isFailing;
+    private long _failedAt;
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
@@ -90,84 +93,84 @@ internal sealed class RotatingSecret(string initial, Func<(string? Secret, strin
             if (!onlyIfChanged || _latest != before)
             {
                 _value = _latest;
+                _isFailing = false;
             }
         }
     }
 
-    /// <summary>Runs an attempt with the current secret. If it is rejected and there is another secret, repeats it once with that one.</summary>
+    /// <summary>Runs an attempt with each secret of <see cref="ListAttempts"/>, until one is not rejected.</summary>
     /// <param name="isRejection">Whether a failure may be due to the secret. It must be safe to repeat the attempt after such a failure.</param>
     public async ValueTask<T> LogInAsync<T>(Func<string, ValueTask<T>> attempt, Func<Exception, bool> isRejection)
     {
-        var first = _value;
-        try
+        if (IsFixed)
         {
-            return await AttemptAsync(attempt, first);
+            return await attempt(_value);
         }
-        catch (Exception e) when (!IsFixed && isRejection(e))
-        {
-            if (!TryReplace(first))
-            {
-                throw;
-            }
 
-            var second = _value;
+        ExceptionDispatchInfo? failure = null;
+        foreach (var value in ListAttempts())
+        {
+            _attempted.Value = value;
             try
             {
-                return await AttemptAsync(attempt, second);
+                var result = await attempt(value);
+                Accept(value);
+                return result;
             }
-            catch (Exception again) when (second != _accepted && isRejection(again))
+            catch (Exception e) when (isRejection(e))
             {
                 // The failure of the secret that used to work is the one to report.
-                _ = TryReplace(second);
+                if (failure is null || value == _accepted)
+                {
+                    failure = ExceptionDispatchInfo.Capture(e);
+                }
+            }
+        }
+
+        failure!.Throw();
+        return default;
+    }
+
+    /// <summary>
+    /// Lists the secrets for one login, at least one. Asking for the next one records that the last one was rejected. The list ends only after
+    /// the secret that used to work and then the file's secret were rejected, whatever concurrent logins do.
+    /// </summary>
+    public IEnumerable<string> ListAttempts()
+    {
+        var value = _value;
+        if (HasAcceptedOtherThan(value))
+        {
+            yield return value;
+            FallBackFrom(value);
+            value = _accepted;
+        }
+
+        while (true)
+        {
+            yield return value;
+
+            // The file's secret may have been rejected above, before the service changed to it.
+            if (FindInFile(rejected: value) is { } candidate)
+            {
+                yield return candidate;
+                FallBackFrom(candidate);
+                StartPause();
             }
 
-            throw;
+            if (!HasAcceptedOtherThan(value))
+            {
+                yield break;
+            }
+
+            value = _accepted;
         }
     }
 
-    /// <summary>Records that a secret has worked.</summary>
+    /// <summary>Records that a login with a secret has worked.</summary>
     public void Accept(string value)
     {
-        if (value == _accepted)
-        {
-            return;
-        }
-
-        lock (_lock)
-        {
-            if (value == _value && value != _accepted)
-            {
-                _accepted = value;
-                WasReplaced = true;
-                Observer?.Invoke(SecretEvent.Replaced, null);
-            }
-        }
-    }
-
-    /// <summary>Records that a secret was rejected. Returns true if <see cref="Value"/> is now another one to try.</summary>
-    public bool TryReplace(string rejected)
-    {
-        lock (_lock)
-        {
-            if (rejected != _value)
-            {
-                return true;
-            }
-
-            if (rejected != _accepted && rejected != _reportedRejection)
-            {
-                _reportedRejection = rejected;
-                Observer?.Invoke(SecretEvent.Rejected, null);
-            }
-
-            var next = RereadIfDue() && _latest != rejected ? _latest : _accepted;
-            if (next.Length > 0)
-            {
-                _value = next;
-            }
-
-            return _value != rejected;
-        }
+        _isFailing = false;
+        Promote(value);
     }
 
     /// <summary>Checks a secret that a client has sent. The file's secret replaces the current one as soon as a client sends it.</summary>
@@ -176,20 +179,25 @@ internal sealed class RotatingSecret(string initial, Func<(string? Secret, strin
         var value = _value;
         if (Matches(value, sent))
         {
-            Accept(value);
+            Promote(value);
             return true;
         }
 
         lock (_lock)
         {
-            _ = RereadIfDue();
+            if (!IsPaused())
+            {
+                Reread();
+                StartPause();
+            }
+
             if (!Matches(_latest, sent))
             {
                 return false;
             }
 
             _value = _latest;
-            Accept(_value);
+            Promote(_value);
             return true;
         }
     }
@@ -197,22 +205,26 @@ internal sealed class RotatingSecret(string initial, Func<(string? Secret, strin
     /// <summary>Returns whether a secret is the current one, or the one to fall back on.</summary>
     public bool IsInUse(string value) => value == _value || value == _accepted;
 
-    /// <summary>Returns a function that gives the object for the current secret, and creates it again when the secret has changed.</summary>
+    /// <summary>
+    /// Returns a function that gives the object for a secret, and creates it only once while that secret is in use. Within an attempt of
+    /// <see cref="LogInAsync"/>, that is the attempt's secret, so that the result is never credited to another one. Elsewhere, it is <see cref="Value"/>.
+    /// </summary>
     public Func<T> Derive<T>(Func<string, T> create)
     {
         var gate = new Lock();
-        (string Secret, T Derived)? last = null;
+        var known = new Dictionary<string, T>(StringComparer.Ordinal);
         return () =>
         {
+            var value = _attempted.Value ?? _value;
             lock (gate)
             {
-                var value = _value;
-                if (last?.Secret != value)
+                if (known.TryGetValue(value, out var derived))
                 {
-                    last = (value, create(value));
+                    return derived;
                 }
 
-                return last!.Value.Derived;
+                known = known.Where(entry => IsInUse(entry.Key)).ToDictionary(StringComparer.Ordinal);
+                return known[value] = create(value);
             }
         };
     }
@@ -225,22 +237,76 @@ internal sealed class RotatingSecret(string initial, Func<(string? Secret, strin
             SHA256.HashData(Encoding.UTF8.GetBytes(sent))
         );
 
-    private async ValueTask<T> AttemptAsync<T>(Func<string, ValueTask<T>> attempt, string value)
-    {
-        var result = await attempt(value);
-        Accept(value);
-        return result;
-    }
+    private bool HasAcceptedOtherThan(string value) => _accepted is { Length: > 0 } accepted && accepted != value;
 
-    private bool RereadIfDue()
+    private void Promote(string value)
     {
-        if (_rereadAt is { } last && Time.GetElapsedTime(last) < RereadInterval)
+        if (value == _accepted)
         {
-            return false;
+            return;
         }
 
-        _rereadAt = Time.GetTimestamp();
-        Reread();
-        return true;
+        lock (_lock)
+        {
+            // A late rejection may have withdrawn the file's secret meanwhile. A late success must not bring back a replaced secret.
+            if (value != _accepted && (value == _value || value == _latest))
+            {
+                _value = value;
+                _accepted = value;
+                WasReplaced = true;
+                Observer?.Invoke(SecretEvent.Replaced, null);
+            }
+        }
+    }
+
+    private void FallBackFrom(string rejected)
+    {
+        lock (_lock)
+        {
+            if (rejected != _value || !HasAcceptedOtherThan(rejected))
+            {
+                return;
+            }
+
+            _value = _accepted;
+            if (rejected != _reportedRejection)
+            {
+                _reportedRejection = rejected;
+                Observer?.Invoke(SecretEvent.Rejected, null);
+            }
+        }
+    }
+
+    private string? FindInFile(string rejected)
+    {
+        lock (_lock)
+        {
+            if (IsFixed || HasAcceptedOtherThan(rejected) || IsPaused())
+            {
+                return null;
+            }
+
+            Reread();
+            if (_latest == rejected)
+            {
+                StartPause();
+                return null;
+            }
+
+            // Later logins start with it, in case this one runs out of time.
+            _value = _latest;
+            return _value;
+        }
+    }
+
+    private bool IsPaused() => _isFailing && Time.GetElapsedTime(_failedAt) < RereadInterval;
+
+    private void StartPause()
+    {
+        lock (_lock)
+        {
+            _failedAt = Time.GetTimestamp();
+            _isFailing = true;
+        }
     }
 }

@@ -6,24 +6,26 @@ using Microsoft.Azure.Cosmos;
 
 namespace BleepStore.Metadata.Cosmos;
 
-/// <summary>The account key in a connection string that follows its file. The client reads <see cref="Credential"/> for each request.</summary>
+/// <summary>
+/// The account key in a connection string that follows its file. The client reads the one <see cref="Credential"/> for each request, so
+/// requests with different keys take turns. Otherwise, a result could be credited to the wrong key.
+/// </summary>
 internal sealed class CosmosKey
 {
     private const string KeyName = "AccountKey";
 
     private readonly RotatingSecret _connectionString;
-    private readonly Func<string> _useCurrentKey;
+    private readonly Lock _lock = new();
+    private string _current;
+    private int _requests;
+    private TaskCompletionSource? _turnEnded;
 
     private CosmosKey(RotatingSecret connectionString)
     {
         _connectionString = connectionString;
-        Endpoint = Find(connectionString.Value, "AccountEndpoint");
-        Credential = new AzureKeyCredential(Find(connectionString.Value, KeyName));
-        _useCurrentKey = connectionString.Derive(text =>
-        {
-            Credential.Update(Find(text, KeyName));
-            return text;
-        });
+        _current = connectionString.Value;
+        Endpoint = Find(_current, "AccountEndpoint");
+        Credential = new AzureKeyCredential(Find(_current, KeyName));
     }
 
     public string Endpoint { get; }
@@ -53,12 +55,23 @@ internal sealed class CosmosKey
         e is RowStoreException { IsLoginFailure: true } or CosmosException { StatusCode: HttpStatusCode.Unauthorized };
 
     /// <summary>Sends a request that is safe to repeat with another key.</summary>
-    public ValueTask<T> SendAsync<T>(Func<ValueTask<T>> send) =>
+    public ValueTask<T> SendAsync<T>(Func<ValueTask<T>> send, CancellationToken cancellationToken) =>
         _connectionString.LogInAsync(
-            _ =>
+            async text =>
             {
-                _useCurrentKey();
-                return send();
+                while (!TryEnter(text, out var turnEnded))
+                {
+                    await turnEnded.WaitAsync(cancellationToken);
+                }
+
+                try
+                {
+                    return await send();
+                }
+                finally
+                {
+                    Leave();
+                }
             },
             IsRejection
         );
@@ -67,4 +80,40 @@ internal sealed class CosmosKey
         new DbConnectionStringBuilder { ConnectionString = connectionString }.TryGetValue(name, out var value)
             ? (string)value
             : throw new ArgumentException($"{name} is missing.", nameof(connectionString));
+
+    // A waiting request holds back later ones, so that the turn ends.
+    private bool TryEnter(string connectionString, out Task turnEnded)
+    {
+        lock (_lock)
+        {
+            if (_turnEnded is not null || (_requests > 0 && connectionString != _current))
+            {
+                _turnEnded ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                turnEnded = _turnEnded.Task;
+                return false;
+            }
+
+            if (connectionString != _current)
+            {
+                Credential.Update(Find(connectionString, KeyName));
+                _current = connectionString;
+            }
+
+            _requests++;
+            turnEnded = Task.CompletedTask;
+            return true;
+        }
+    }
+
+    private void Leave()
+    {
+        lock (_lock)
+        {
+            if (--_requests == 0)
+            {
+                _turnEnded?.SetResult();
+                _turnEnded = null;
+            }
+        }
+    }
 }

@@ -50,8 +50,10 @@ internal sealed class CosmosRowStore : IRowStore, IReferenceClock
         {
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             limit.CancelAfter(StartTimeout);
-            var container = await SendAsync(key, async () =>
-                await CosmosContainerSetup.OpenAsync(client, options, limit.Token)
+            var container = await SendAsync(
+                key,
+                async () => await CosmosContainerSetup.OpenAsync(client, options, limit.Token),
+                limit.Token
             );
             return new CosmosRowStore(
                 client,
@@ -92,13 +94,25 @@ internal sealed class CosmosRowStore : IRowStore, IReferenceClock
 
     /// <inheritdoc/>
     public ValueTask<DateTimeOffset?> ReadTimeAsync(CancellationToken cancellationToken) =>
-        SendAsync(_key, async () => await CosmosRequests.SendAsync(ReadDateAsync, isCommit: false, cancellationToken));
+        SendAsync(
+            _key,
+            async () => await CosmosRequests.SendAsync(ReadDateAsync, isCommit: false, cancellationToken),
+            cancellationToken
+        );
 
     /// <inheritdoc/>
     public async ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken)
     {
-        var head = await SendAsync(_key, async () =>
-            await CosmosRequests.FindAsync(_container, CosmosItem.HeadId, CosmosItem.SharedPartition, cancellationToken)
+        var head = await SendAsync(
+            _key,
+            async () =>
+                await CosmosRequests.FindAsync(
+                    _container,
+                    CosmosItem.HeadId,
+                    CosmosItem.SharedPartition,
+                    cancellationToken
+                ),
+            cancellationToken
         );
         if (head is null)
         {
@@ -121,11 +135,67 @@ internal sealed class CosmosRowStore : IRowStore, IReferenceClock
     }
 
     /// <inheritdoc/>
-    public async ValueTask<bool> TryReplaceHeadAsync(
+    public ValueTask<bool> TryReplaceHeadAsync(
         long expectedVersion,
         ReadOnlyMemory<byte> head,
         CancellationToken cancellationToken
-    )
+    ) =>
+        SendAsync(
+            _key,
+            async () => await CosmosRequests.TryExecuteAsync(CreateHeadBatch(expectedVersion, head), cancellationToken),
+            cancellationToken
+        );
+
+    /// <inheritdoc/>
+    public async ValueTask<IReadOnlyList<FoundRow>> ReadAsync(
+        IReadOnlyList<RowKey> keys,
+        bool withCompanions,
+        CancellationToken cancellationToken
+    ) =>
+        await FindLayoutAsync(cancellationToken) is { } layout
+            ? await SendAsync(_key, async () => await layout.ReadAsync(keys, cancellationToken), cancellationToken)
+            : new FoundRow[keys.Count];
+
+    /// <inheritdoc/>
+    public async ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken) =>
+        await FindLayoutAsync(cancellationToken) is { } layout
+            ? await SendAsync(
+                _key,
+                async () => await layout.ScanAsync(from, to, limit, cancellationToken),
+                cancellationToken
+            )
+            : new RowPage([], HasMore: false);
+
+    /// <inheritdoc/>
+    public async ValueTask<bool> TryCommitAsync(RowCommit commit, CancellationToken cancellationToken)
+    {
+        var layout = await FindLayoutAsync(cancellationToken)
+            ?? throw new RowStoreException(RowStoreFault.Rejected, "The Cosmos DB container has no head item.");
+        try
+        {
+            return await layout.TryCommitAsync(commit, cancellationToken);
+        }
+        catch (RowStoreException e) when (_key is not null && e.IsLoginFailure)
+        {
+            // A commit takes several requests, so it cannot simply be repeated. The read that resolves its outcome finds the new key.
+            throw new RowStoreException(RowStoreFault.Unknown, e.Message, e);
+        }
+    }
+
+    /// <inheritdoc/>
+    public ValueTask DisposeAsync()
+    {
+        _client.Dispose();
+        return ValueTask.CompletedTask;
+    }
+
+    private static ValueTask<T> SendAsync<T>(
+        CosmosKey? key,
+        Func<ValueTask<T>> send,
+        CancellationToken cancellationToken
+    ) => key?.SendAsync(send, cancellationToken) ?? send();
+
+    private TransactionalBatch CreateHeadBatch(long expectedVersion, ReadOnlyMemory<byte> head)
     {
         var batch = _container.CreateTransactionalBatch(new PartitionKey(CosmosItem.SharedPartition));
         if (expectedVersion == 0)
@@ -158,49 +228,8 @@ internal sealed class CosmosRowStore : IRowStore, IReferenceClock
             );
         }
 
-        return await CosmosRequests.TryExecuteAsync(batch, cancellationToken);
+        return batch;
     }
-
-    /// <inheritdoc/>
-    public async ValueTask<IReadOnlyList<FoundRow>> ReadAsync(
-        IReadOnlyList<RowKey> keys,
-        bool withCompanions,
-        CancellationToken cancellationToken
-    ) =>
-        await FindLayoutAsync(cancellationToken) is { } layout
-            ? await SendAsync(_key, async () => await layout.ReadAsync(keys, cancellationToken))
-            : new FoundRow[keys.Count];
-
-    /// <inheritdoc/>
-    public async ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken) =>
-        await FindLayoutAsync(cancellationToken) is { } layout
-            ? await SendAsync(_key, async () => await layout.ScanAsync(from, to, limit, cancellationToken))
-            : new RowPage([], HasMore: false);
-
-    /// <inheritdoc/>
-    public async ValueTask<bool> TryCommitAsync(RowCommit commit, CancellationToken cancellationToken)
-    {
-        var layout = await FindLayoutAsync(cancellationToken)
-            ?? throw new RowStoreException(RowStoreFault.Rejected, "The Cosmos DB container has no head item.");
-        try
-        {
-            return await layout.TryCommitAsync(commit, cancellationToken);
-        }
-        catch (RowStoreException e) when (_key is not null && e.IsLoginFailure)
-        {
-            // A commit takes several requests, so it cannot simply be repeated. The read that resolves its outcome finds the new key.
-            throw new RowStoreException(RowStoreFault.Unknown, e.Message, e);
-        }
-    }
-
-    /// <inheritdoc/>
-    public ValueTask DisposeAsync()
-    {
-        _client.Dispose();
-        return ValueTask.CompletedTask;
-    }
-
-    private static ValueTask<T> SendAsync<T>(CosmosKey? key, Func<ValueTask<T>> send) => key?.SendAsync(send) ?? send();
 
     // Container reads go through the HTTP gateway even in direct mode, so the response has a Date header.
     private async Task<DateTimeOffset?> ReadDateAsync(CancellationToken cancellationToken)

@@ -1,3 +1,6 @@
+using BleepStore.Metadata.Cosmos;
+using BleepStore.Metadata.Shared;
+
 namespace BleepStore.Tests.Common;
 
 /// <summary>A secret changes only for one that works, and failures read its file at a bounded rate.</summary>
@@ -13,6 +16,8 @@ public sealed class RotatingSecretTests
 
     public RotatingSecretTests() =>
         _secret = new RotatingSecret("old", Read) { Time = _time, Observer = (change, _) => _events.Add(change) };
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
     public async Task A_rejected_login_is_repeated_with_the_secret_from_the_file()
@@ -60,6 +65,118 @@ public sealed class RotatingSecretTests
         _file = "new";
         _time.Advance(RotatingSecret.RereadInterval);
         await LogInAsync();
+    }
+
+    [Theory]
+    [InlineData("new", "old")]
+    [InlineData("early", "early")]
+    [InlineData("new", "new")]
+    public async Task A_login_that_tried_a_secret_too_early_finds_the_one_that_works(string file, string valid)
+    {
+        _file = "early";
+        _secret.Reload();
+        var rejection = new TaskCompletionSource();
+        var slow = LogInAsync(rejection.Task);
+
+        _file = file;
+        _valid = valid;
+        rejection.SetResult();
+
+        await slow;
+        _secret.Value.ShouldBe(_valid);
+    }
+
+    [Fact]
+    public async Task A_revocation_just_after_a_rejected_file_fails_no_login()
+    {
+        _file = "ne";
+        _secret.Reload();
+        await LogInAsync();
+
+        _file = "new";
+        _valid = "new";
+        await LogInAsync();
+
+        _attempts.ShouldBe(["ne", "old", "old", "new"]);
+    }
+
+    [Fact]
+    public async Task A_success_ends_the_pause_after_an_unrelated_denial()
+    {
+        _valid = "none";
+        await Should.ThrowAsync<UnauthorizedAccessException>(LogInAsync);
+        _valid = "old";
+        await LogInAsync();
+
+        _file = "new";
+        _valid = "new";
+        await LogInAsync();
+
+        _secret.Value.ShouldBe("new");
+    }
+
+    [Fact]
+    public async Task A_login_that_is_slower_than_two_rotations_uses_the_newest_secret()
+    {
+        _file = "second";
+        _valid = "third";
+        var rejection = new TaskCompletionSource();
+        var slow = _secret.LogInAsync(
+            value => AttemptAsync(value, value == "second" ? rejection.Task : Task.CompletedTask),
+            e => e is UnauthorizedAccessException
+        );
+
+        _file = "third";
+        _secret.Reload();
+        await LogInAsync();
+        rejection.SetResult();
+
+        (await slow).ShouldBeTrue();
+        _events.ShouldBe([SecretEvent.Replaced]);
+    }
+
+    [Fact]
+    public async Task A_late_success_does_not_bring_back_a_replaced_secret()
+    {
+        var response = new TaskCompletionSource();
+        var slow = LogInAsync(response.Task);
+        _file = "new";
+        _valid = "new";
+        await LogInAsync();
+
+        response.SetResult();
+        await slow;
+
+        _secret.IsInUse("old").ShouldBeFalse();
+    }
+
+    [Fact]
+    public async Task Requests_with_different_Cosmos_DB_keys_take_turns()
+    {
+        const string Prefix = "AccountEndpoint=https://127.0.0.1/;AccountKey=";
+        var secret = new RotatingSecret(Prefix + "old", () => (Prefix + "wrong", null));
+        var key = CosmosKey.Of(secret).ShouldNotBeNull();
+        var signing = new TaskCompletionSource();
+        var slow = key.SendAsync(() => SendAsync(signing.Task), Token);
+
+        secret.Reload();
+        var next = key.SendAsync(() => SendAsync(Task.CompletedTask), Token);
+        key.Credential.Key.ShouldBe("old");
+        _attempts.ShouldBeEmpty();
+        signing.SetResult();
+
+        (await slow).ShouldBeTrue();
+        (await next).ShouldBeTrue();
+        _attempts.ShouldBe(["old", "wrong", "old"]);
+
+        async ValueTask<bool> SendAsync(Task start)
+        {
+            await start.WaitAsync(Token);
+            _attempts.Add(key.Credential.Key);
+            return key.Credential.Key == "old"
+                ? true
+                : throw new RowStoreException(RowStoreFault.Rejected, "401") { IsLoginFailure = true };
+        }
     }
 
     [Fact]
@@ -114,13 +231,17 @@ public sealed class RotatingSecretTests
         return (_file, _file is null ? "missing" : null);
     }
 
-    private async Task LogInAsync() =>
-        await _secret.LogInAsync(
-            value =>
-            {
-                _attempts.Add(value);
-                return value == _valid ? ValueTask.FromResult(true) : throw new UnauthorizedAccessException(value);
-            },
-            e => e is UnauthorizedAccessException
-        );
+    private Task LogInAsync() => LogInAsync(Task.CompletedTask);
+
+    private async Task LogInAsync(Task response) =>
+        await _secret.LogInAsync(value => AttemptAsync(value, response), e => e is UnauthorizedAccessException);
+
+    // The service decides at once, and its response arrives later.
+    private async ValueTask<bool> AttemptAsync(string value, Task response)
+    {
+        _attempts.Add(value);
+        var isValid = value == _valid;
+        await response.WaitAsync(Token);
+        return isValid ? true : throw new UnauthorizedAccessException(value);
+    }
 }

@@ -87,26 +87,28 @@ internal sealed class OidcClient(
             ["code_verifier"] = verifier,
             ["redirect_uri"] = redirectUri,
         };
-        var secret = Client.ClientSecret?.Value;
-        var (status, body) = await RequestTokenAsync(grant, secret, cancellationToken);
-
-        // A provider authenticates the client before it spends the code.
-        var isRejected =
-            status == HttpStatusCode.Unauthorized
-            || FindText(body, "error") is "invalid_client" or "unauthorized_client";
-        if (isRejected && Client.ClientSecret?.TryReplace(secret!) == true)
+        IEnumerable<string?>? secrets = Client.ClientSecret?.ListAttempts();
+        WebIdentityException? failure = null;
+        foreach (var secret in secrets ?? [null])
         {
-            secret = Client.ClientSecret.Value;
-            (status, body) = await RequestTokenAsync(grant, secret, cancellationToken);
+            var (status, body) = await RequestTokenAsync(grant, secret, cancellationToken);
+            if (status == HttpStatusCode.OK && FindText(body, "id_token") is { } idToken)
+            {
+                Client.ClientSecret?.Accept(secret!);
+                return idToken;
+            }
+
+            var error = FindText(body, "error");
+            failure = DescribeFailure(status, error);
+
+            // A provider authenticates the client before it spends the code.
+            if (status != HttpStatusCode.Unauthorized && error is not ("invalid_client" or "unauthorized_client"))
+            {
+                break;
+            }
         }
 
-        if (status != HttpStatusCode.OK || FindText(body, "id_token") is not { } idToken)
-        {
-            throw DescribeFailure(status, FindText(body, "error"));
-        }
-
-        Client.ClientSecret?.Accept(secret!);
-        return idToken;
+        throw failure!;
     }
 
     private async Task<(HttpStatusCode Status, string Body)> RequestTokenAsync(

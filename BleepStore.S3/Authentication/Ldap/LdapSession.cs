@@ -89,21 +89,19 @@ internal sealed class LdapSession(Uri server, LdapSettings settings) : IAsyncDis
 
     private async Task BindLookupAccountAsync(LdapConnection connection, CancellationToken cancellationToken)
     {
-        var password = settings.BindPassword.Value;
-        var response = await connection.BindAsync(settings.BindDn, password, cancellationToken);
-        if (response.Result != LdapResult.Success && settings.BindPassword.TryReplace(password))
+        string? rejection = null;
+        foreach (var password in settings.BindPassword.ListAttempts())
         {
-            password = settings.BindPassword.Value;
-            response = await connection.BindAsync(settings.BindDn, password, cancellationToken);
+            var response = await connection.BindAsync(settings.BindDn, password, cancellationToken);
+            if (response.Result == LdapResult.Success)
+            {
+                settings.BindPassword.Accept(password);
+                return;
+            }
+
+            rejection = response.Description;
         }
 
-        if (response.Result != LdapResult.Success)
-        {
-            throw new LdapException(
-                $"The server rejected auth.ldap.bind_dn and bind_password with {response.Description}."
-            );
-        }
-
-        settings.BindPassword.Accept(password);
+        throw new LdapException($"The server rejected auth.ldap.bind_dn and bind_password with {rejection}.");
     }
 }

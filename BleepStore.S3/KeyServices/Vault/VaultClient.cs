@@ -54,6 +54,11 @@ internal sealed class VaultClient(VaultSession session)
         CancellationToken cancellationToken
     )
     {
+        if (Tokens is VaultSession { Login.Method: VaultMethod.TokenFile })
+        {
+            return await SendWithFileAsync(path, body, cancellationToken);
+        }
+
         var token = await Tokens.GetAsync(cancellationToken);
         var response = await Connection.SendAsync(path, token, body, cancellationToken);
         return
@@ -61,5 +66,25 @@ internal sealed class VaultClient(VaultSession session)
             && await Tokens.FindReplacementAsync(token, cancellationToken) is { } replacement
             ? (await Connection.SendAsync(path, replacement, body, cancellationToken), replacement)
             : (response, token);
+    }
+
+    private async Task<(VaultResponse Response, string Token)> SendWithFileAsync(
+        string path,
+        JsonObject body,
+        CancellationToken cancellationToken
+    )
+    {
+        (VaultResponse Response, string Token)? last = null;
+        foreach (var token in session.ListFileTokens())
+        {
+            var response = await Connection.SendAsync(path, token, body, cancellationToken);
+            last = (response, token);
+            if (response.Status != HttpStatusCode.Forbidden)
+            {
+                break;
+            }
+        }
+
+        return last!.Value;
     }
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
+using BleepStore.Common;
 
 namespace BleepStore.S3.KeyServices.Vault;
 
@@ -24,18 +25,20 @@ internal sealed class VaultSession(VaultLogin login, VaultLogins logins) : IVaul
 
     public async Task<string> GetAsync(CancellationToken cancellationToken) =>
         login.Method == VaultMethod.TokenFile
-            ? ReadToken()
+            ? KeepAlive(login.Secret.Read())
             : _token?.Value ?? await LogInAsync(replaced: null, cancellationToken);
+
+    /// <summary>Lists the tokens of a token file for one request. See <see cref="RotatingSecret.ListAttempts"/>.</summary>
+    public IEnumerable<string> ListFileTokens()
+    {
+        _ = login.Secret.Read();
+        return login.Secret.Content.ListAttempts().Select(KeepAlive);
+    }
 
     public async Task<string?> FindReplacementAsync(string rejected, CancellationToken cancellationToken)
     {
-        if (login.Method == VaultMethod.TokenFile || _token is not { } token || token.Value != rejected)
+        if (_token is not { } token || token.Value != rejected)
         {
-            if (login.Method == VaultMethod.TokenFile)
-            {
-                _ = login.Secret.Content.TryReplace(rejected);
-            }
-
             var current = await GetAsync(cancellationToken);
             return current == rejected ? null : current;
         }
@@ -101,9 +104,8 @@ internal sealed class VaultSession(VaultLogin login, VaultLogins logins) : IVaul
         }
     }
 
-    private string ReadToken()
+    private string KeepAlive(string token)
     {
-        var token = login.Secret.Read();
         lock (_lock)
         {
             if (_renewal?.Token != token)

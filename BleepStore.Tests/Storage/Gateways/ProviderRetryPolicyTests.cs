@@ -1,8 +1,12 @@
+using System.Collections.Concurrent;
 using System.Net;
 using Amazon.S3;
 using BleepStore.Storage;
 using BleepStore.Storage.Aws;
+using BleepStore.Storage.CloudCredentials;
 using BleepStore.Storage.Gateways;
+using BleepStore.Tests.Events.Brokers;
+using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Tests.Storage.Gateways;
 
@@ -32,6 +36,44 @@ public sealed class ProviderRetryPolicyTests
     {
         await FailAsync(status, code, attempts);
         _time.Delays.Count.ShouldBe(retries);
+    }
+
+    [Fact]
+    public async Task A_reload_just_before_the_SDK_signs_a_request_does_not_change_its_key()
+    {
+        var keys = new ConcurrentQueue<string>();
+        await using var receiver = await HttpReceiver.StartAsync(context =>
+        {
+            var key = context.Request.Headers.Authorization.ToString().Split('=', '/')[1];
+            keys.Enqueue(key);
+            context.Response.StatusCode = key == "old" ? 204 : 403;
+            return Task.CompletedTask;
+        });
+        var secret = new RotatingSecret(RotatingSecret.Join(["old", "secret"]), () =>
+            (RotatingSecret.Join(["new", "secret"]), null)
+        );
+        var access = new S3Access(receiver.Urls.First(), "us-east-1", new RotatingAwsKeys(secret));
+        await using var provider = new S3BlobProvider(
+            access.Connect(TestTimeout.Limit, retries: 0, usePathStyle: true),
+            "bucket",
+            ""
+        )
+        {
+            Secret = secret,
+        };
+        var policy = new ProviderRetryPolicy(provider, new ProviderTimeouts(), new FakeTimeProvider());
+
+        await policy.RunAsync(
+            token =>
+            {
+                secret.Reload();
+                return provider.DeleteAsync("blob", token);
+            },
+            TestContext.Current.CancellationToken
+        );
+        await policy.RunAsync(token => provider.DeleteAsync("blob", token), TestContext.Current.CancellationToken);
+
+        keys.ShouldBe(["old", "new", "old"]);
     }
 
     private Task<StorageUnavailableException> FailAsync(HttpStatusCode status, string code, int? attempts = null)
