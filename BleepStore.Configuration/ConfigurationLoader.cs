@@ -103,7 +103,7 @@ internal static class ConfigurationLoader
             ? options with
             {
                 Effective = settings.Effective,
-                PolicyOrigins = settings.Policies,
+                PolicyOrigins = settings.Policies.Origins,
             }
             : throw new ConfigurationException([.. settings.Errors]);
     }
@@ -125,7 +125,7 @@ internal static class ConfigurationLoader
         {
             allErrors = settings.Errors.Count;
             settings.RejectUnknown();
-            return [.. settings.PolicyErrors, .. settings.Errors.Skip(allErrors)];
+            return [.. settings.Policies.Errors, .. settings.Errors.Skip(allErrors)];
         }
     }
 
@@ -223,7 +223,7 @@ internal static class ConfigurationLoader
             ? options with
             {
                 Effective = settings.Effective,
-                PolicyOrigins = settings.Policies,
+                PolicyOrigins = settings.Policies.Origins,
                 Secrets = settings.Secrets,
                 Warnings = warnings,
                 KeyWarnings = settings.Warnings,

@@ -213,13 +213,13 @@ internal sealed class DeclaredBucketReader(
         try
         {
             (string Path, string Text)? file = isInline ? null : (text, settings.ReadFile(text));
-            settings.AddPolicy($"{entry}.{setting}", file);
+            settings.Policies.Add($"{entry}.{setting}", file);
             document = Declaration.IsNone(text) ? null : convert(file?.Text.Trim() ?? text);
             return true;
         }
         catch (PolicyException e)
         {
-            settings.RejectPolicy(
+            settings.Policies.Reject(
                 $"{entry}.{setting}",
                 $"the {setting} setting of bucket {name} is invalid.",
                 e,

@@ -103,14 +103,14 @@ internal sealed class DeclaredIdentityReader(SettingReader settings, string entr
             (string Path, string Text)? file = text.TrimStart().StartsWith('{')
                 ? null
                 : (text, settings.ReadFile(text));
-            settings.AddPolicy(key, file);
+            settings.Policies.Add(key, file);
             var document = (file?.Text ?? text).Trim();
             _ = PolicyDocument.Parse(Declaration.Expand(document), kind);
             return document;
         }
         catch (PolicyException e)
         {
-            settings.RejectPolicy(key, Requirement, e, hidesValue: text.Length > MaxShownPolicy);
+            settings.Policies.Reject(key, Requirement, e, hidesValue: text.Length > MaxShownPolicy);
         }
         catch (Exception e)
             when (e is IOException or UnauthorizedAccessException or ArgumentException or ConfigurationException)

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using BleepStore.Common;
 using BleepStore.Configuration.Sources;
 using BleepStore.Configuration.Values;
-using BleepStore.S3.Rules.Policies;
 using BleepStore.Storage.CloudCredentials;
 using Microsoft.Extensions.Configuration;
 
@@ -31,8 +30,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     private readonly Dictionary<string, string> _fromFile = new(StringComparer.Ordinal);
     private readonly List<string> _ignoredSections = [];
     private readonly List<string> _errors = [];
-    private readonly List<string> _policyErrors = [];
-    private readonly Dictionary<int, string> _missingByError = [];
+    private readonly AbsentKeys _absent = new();
     private readonly List<EffectiveSetting> _effective = [];
     private readonly SettingTree _tree = new(configuration);
     private string? _assumedTrue;
@@ -52,15 +50,11 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
 
     public IReadOnlyList<string> Errors => _errors;
 
-    /// <summary>The <see cref="Errors"/> that are within a policy, and so do not depend on any other setting.</summary>
-    public IReadOnlyList<string> PolicyErrors => _policyErrors;
-
     /// <inheritdoc cref="ConfigurationException.MissingSettings"/>
-    public ImmutableArray<string> MissingSettings =>
-        _missingByError.Count == _errors.Count ? [.. _missingByError.Values.Distinct(StringComparer.Ordinal)] : [];
+    public ImmutableArray<string> MissingSettings => _absent.ListIfOnlyCause(_errors.Count);
 
-    /// <summary>Where the policies read so far are written, by key.</summary>
-    public Dictionary<string, PolicyOrigin> Policies { get; } = new(StringComparer.Ordinal);
+    /// <summary>The policies read so far.</summary>
+    public PolicyTracker Policies => field ??= new(this);
 
     /// <summary>The first warning about each key, in key order.</summary>
     public ImmutableArray<string> Warnings => [.. _warnings.Values];
@@ -374,21 +368,6 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
         BlameIfMissing(required ?? key);
     }
 
-    /// <summary>Records where the policy at a key is written.</summary>
-    /// <param name="file">The path and text of the policy's own file, or null if the setting holds the policy.</param>
-    public void AddPolicy(string key, (string Path, string Text)? file)
-    {
-        var provider = configuration.Providers.LastOrDefault(source => source.TryGet(PathOf(key), out _));
-        Policies[key] = new PolicyOrigin(provider as ISettingOrigin, PathOf(key), file);
-    }
-
-    /// <summary>Records an error within a policy that <see cref="AddPolicy"/> has recorded, with its file and line.</summary>
-    public void RejectPolicy(string key, string reason, PolicyException error, bool hidesValue)
-    {
-        Reject(key, $"{reason} {error.Explanation}{Policies[key].Describe(error)}", hidesValue);
-        _policyErrors.Add(_errors[^1]);
-    }
-
     /// <summary>Records an error for a key that is missing or has no single value, with the source of a value at or next to it.</summary>
     public void RejectNear(string key, string reason)
     {
@@ -400,7 +379,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     {
         if (FindOriginBelow(key) is null)
         {
-            _missingByError[_errors.Count - 1] = key;
+            _absent.Blame(_errors.Count - 1, key);
         }
     }
 
@@ -555,12 +534,14 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     }
 
     /// <inheritdoc cref="ISettingOrigin.FindEmptyVariable"/>
-    public string? FindEmptyVariable(string key) =>
-        (
-            configuration.Providers.LastOrDefault(source => source.TryGet(PathOf(key), out _)) as ISettingOrigin
-        )?.FindEmptyVariable(PathOf(key));
+    public string? FindEmptyVariable(string key) => FindSource(key)?.FindEmptyVariable(PathOf(key));
 
-    private static string PathOf(string key) => key.Replace('.', ':');
+    /// <summary>Returns the source with the highest precedence that sets a key, or null.</summary>
+    public ISettingOrigin? FindSource(string key) =>
+        configuration.Providers.LastOrDefault(source => source.TryGet(PathOf(key), out _)) as ISettingOrigin;
+
+    /// <summary>Returns the colon-separated path under which the sources store a key.</summary>
+    public static string PathOf(string key) => key.Replace('.', ':');
 
     /// <summary>Replaces list indexes with wildcards: <c>auth.users.0.id</c> becomes <c>auth.users.*.id</c>.</summary>
     public static string Pattern(string key) =>
