@@ -59,7 +59,7 @@ internal static class BucketGrants
                         or ConfigurationException
             )
         {
-            settings.Reject(key, $"must be a map such as {{photos: write, logs: read}}. {e.Message}");
+            settings.Reject(key, $"must be a map such as {{photos: write, logs: read}}. {JsonErrors.Describe(e)}");
             return [];
         }
     }

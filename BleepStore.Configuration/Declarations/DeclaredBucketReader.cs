@@ -210,9 +210,10 @@ internal sealed class DeclaredBucketReader(
         }
 
         var isInline = !DeclaredKeys.NamesFile(text);
+        (string Path, string Text)? file = null;
         try
         {
-            (string Path, string Text)? file = isInline ? null : (text, settings.ReadFile(text));
+            file = isInline ? null : (text, settings.ReadFile(text));
             settings.Policies.Add($"{entry}.{setting}", file);
             document = Declaration.IsNone(text) ? null : convert(file?.Text.Trim() ?? text);
             return true;
@@ -228,7 +229,7 @@ internal sealed class DeclaredBucketReader(
         }
         catch (Exception e) when (e is S3Exception or JsonException or FormatException or InvalidOperationException)
         {
-            var reason = e is S3Exception s3 ? RuleDocuments.Explain(s3.Error) : e.Message;
+            var reason = e is S3Exception s3 ? RuleDocuments.Explain(s3.Error) : JsonErrors.Describe(e, file?.Text);
             Reject(setting, isInline ? $"is invalid. {reason}" : $"is invalid. {text}: {reason}");
         }
         catch (Exception e)

@@ -219,7 +219,7 @@ internal sealed class DeclaredIdentityReader(SettingReader settings, string entr
                         or ConfigurationException
             )
         {
-            var reason = e is S3Exception s3 ? RuleDocuments.Explain(s3.Error) : e.Message;
+            var reason = e is S3Exception s3 ? RuleDocuments.Explain(s3.Error) : JsonErrors.Describe(e);
             settings.Reject(entry + ".tags", $"must be a map such as {{team: media}}, or none. {reason}");
             return null;
         }

@@ -22,7 +22,8 @@ internal sealed class PolicyTracker(SettingReader settings)
     /// <summary>Records an error within a policy that <see cref="Add"/> has recorded, with its file and line.</summary>
     public void Reject(string key, string reason, PolicyException error, bool hidesValue)
     {
-        settings.Reject(key, $"{reason} {error.Explanation}{Origins[key].Describe(error)}", hidesValue);
+        var explanation = JsonErrors.RemovePosition(error.Explanation, error.InnerException);
+        settings.Reject(key, $"{reason} {explanation}{Origins[key].Describe(error)}", hidesValue);
         _errors.Add(settings.Errors[^1]);
     }
 }

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using BleepStore.Configuration.Declarations;
+using BleepStore.Configuration.Reading;
 using BleepStore.S3.Rules.Policies;
 using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
@@ -13,7 +14,7 @@ internal static class PolicyLines
     public static long Find(string json, PolicyException error)
     {
         // The policy was parsed without its leading blank lines.
-        var first = 1 + json.AsSpan(0, json.Length - json.TrimStart().Length).Count('\n');
+        var first = JsonErrors.FindFirstLine(json);
         if (error.InnerException is JsonException syntax)
         {
             return first + (syntax.LineNumber ?? 0);

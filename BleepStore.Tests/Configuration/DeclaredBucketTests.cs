@@ -234,7 +234,7 @@ public sealed class DeclaredBucketTests(TestServerFixture fixture) : IClassFixtu
         "bucket photos is invalid. Policy has invalid resource"
     )]
     [InlineData("policy: {Statement: [{Effect: [Deny]}]}", "Effect must be a string, but is [\"Deny\"].")]
-    [InlineData("policy: '{broken'", "LineNumber: 0")]
+    [InlineData("policy: '{broken'", "is an invalid start of a property name")]
     [InlineData("cors: '{broken'", "the cors setting of bucket photos is invalid.")]
     [InlineData("cors: []", "It has no rules.")]
     [InlineData("cors: [{AllowedOrigin: ['*']}]", "AllowedOrigin is not a known field; did you mean AllowedOrigins?")]

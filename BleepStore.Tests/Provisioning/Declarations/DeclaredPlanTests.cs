@@ -204,6 +204,24 @@ public sealed class DeclaredPlanTests : IAsyncDisposable
     }
 
     [Theory]
+    [InlineData("server: {buckets: [{name: files, policy: FILE}]}", "(at FILE:3)")]
+    [InlineData("auth: {policies: [{name: read, document: FILE}]}", "(at FILE:3)")]
+    [InlineData("auth: {roles: [{name: app, trust_policy: FILE}]}", "(at FILE:3)")]
+    [InlineData("server: {buckets: [{name: files, cors: FILE}]}", "(at line 3 of the document)")]
+    [InlineData("auth: {groups: [{name: staff, buckets: FILE}]}", "(at line 3 of the document)")]
+    [InlineData("auth: {roles: [{name: app, tags: FILE}]}", "(at line 3 of the document)")]
+    public async Task A_JSON_syntax_error_names_only_the_line_that_an_editor_shows(string entry, string place)
+    {
+        var file = _site.Write("document.json", "\n{\n\"a\" \"b\"}");
+        var yaml = entry.Replace("FILE", file, StringComparison.Ordinal);
+
+        var error = await Should.ThrowAsync<ConfigurationException>(() => _site.StartAsync(yaml));
+
+        error.Message.ShouldContain($"Expected a ':'. {place.Replace("FILE", file, StringComparison.Ordinal)}");
+        error.Message.ShouldNotContain("LineNumber");
+    }
+
+    [Theory]
     [InlineData(
         "server: {buckets: [{name: files, policy: FILE}]}",
         """ "s3:GetObject", "Resource": "arn:aws:s3:::files/*" """
