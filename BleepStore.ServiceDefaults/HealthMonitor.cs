@@ -36,11 +36,19 @@ public sealed class HealthMonitor(
     internal HealthReport? Latest => _latest;
 
     /// <summary>Returns a report that is at most one second old, with its entries in registration order.</summary>
-    public Task<HealthReport> CheckAsync(CancellationToken cancellationToken)
+    public Task<HealthReport> CheckAsync(CancellationToken cancellationToken) =>
+        CheckAsync(CacheDuration, cancellationToken);
+
+    /// <summary>Returns true unless a check is unhealthy. A degraded service still serves requests.</summary>
+    public async Task<bool> CanServeAsync(CancellationToken cancellationToken) =>
+        (await CheckAsync(cancellationToken)).Status != HealthStatus.Unhealthy;
+
+    /// <summary>Returns a report that has finished less than <paramref name="maxAge"/> ago. Concurrent callers still share one run.</summary>
+    internal Task<HealthReport> CheckAsync(TimeSpan maxAge, CancellationToken cancellationToken)
     {
         lock (_lock)
         {
-            if (_current is null || (_current.IsCompleted && time.GetElapsedTime(_finishedAt) >= CacheDuration))
+            if (_current is null || (_current.IsCompleted && time.GetElapsedTime(_finishedAt) >= maxAge))
             {
                 _current = RunAsync();
             }
@@ -48,10 +56,6 @@ public sealed class HealthMonitor(
             return _current.WaitAsync(cancellationToken);
         }
     }
-
-    /// <summary>Returns true unless a check is unhealthy. A degraded service still serves requests.</summary>
-    public async Task<bool> CanServeAsync(CancellationToken cancellationToken) =>
-        (await CheckAsync(cancellationToken)).Status != HealthStatus.Unhealthy;
 
     private async Task<HealthReport> RunAsync()
     {

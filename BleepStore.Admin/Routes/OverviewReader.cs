@@ -4,6 +4,7 @@ using BleepStore.Admin.Observability;
 using BleepStore.Admin.Observability.Health;
 using BleepStore.Admin.Observability.Metrics;
 using BleepStore.Admin.Status;
+using BleepStore.Cluster;
 using BleepStore.Cluster.Monitoring;
 using BleepStore.Common;
 using BleepStore.Configuration;
@@ -60,7 +61,7 @@ internal sealed class OverviewReader(
     {
         if (verifies)
         {
-            await StoreStartup.CheckTiersAsync(store.Tiers, cancellationToken);
+            await StoreStartup.CheckTiersAsync(store.Tiers, PartTimeout, cancellationToken);
         }
 
         var checking = health.CheckAsync(cancellationToken);
@@ -80,6 +81,13 @@ internal sealed class OverviewReader(
             cancellationToken
         );
         var probes = await checking;
+        if (verifies && probes.Entries.Values.Any(CheckFindings.HasTimedOut))
+        {
+            // One slow sync is not an outage. Reading the disks probes the database and the storage with a longer limit, so it outlasts a pause.
+            _ = await listing;
+            probes = await health.CheckAsync(maxAge: TimeSpan.Zero, cancellationToken);
+        }
+
         var isServing = probes.Status != HealthStatus.Unhealthy && !drain.IsDraining;
 
         // During an outage, the restart check would only repeat it, and its failure would outlast it.
@@ -90,11 +98,7 @@ internal sealed class OverviewReader(
         var cluster = monitor is null
             ? default
             : await ReadPartAsync("the cluster status", monitor.RefreshAsync, cancellationToken);
-        var peers = await ReadPartAsync(
-            "the other servers",
-            token => servers.ListPeersAsync(cluster.Value, verifies && isServing, token),
-            cancellationToken
-        );
+        var peers = await ReadPeersAsync(cluster.Value, verifies && isServing, cancellationToken);
         var counts = await counting;
         var space = await listing;
         var destinations = await replicating;
@@ -187,8 +191,29 @@ internal sealed class OverviewReader(
             checks.LastScrubbed
         );
 
+    // The wait for a silent server is deliberate, so it must not use up the time for the reads.
+    private Task<(KnownServer[]? Value, string? Error)> ReadPeersAsync(
+        ClusterStatus? cluster,
+        bool verifies,
+        CancellationToken cancellationToken
+    ) =>
+        ReadPartAsync(
+            "the other servers",
+            verifies ? ReportExchange.SilenceLimit + PartTimeout : PartTimeout,
+            token => servers.ListPeersAsync(cluster, verifies, token),
+            cancellationToken
+        );
+
+    private Task<(T? Value, string? Error)> ReadPartAsync<T>(
+        string name,
+        Func<CancellationToken, Task<T>> read,
+        CancellationToken cancellationToken
+    )
+        where T : class => ReadPartAsync(name, PartTimeout, read, cancellationToken);
+
     private async Task<(T? Value, string? Error)> ReadPartAsync<T>(
         string name,
+        TimeSpan timeout,
         Func<CancellationToken, Task<T>> read,
         CancellationToken cancellationToken
     )
@@ -199,13 +224,13 @@ internal sealed class OverviewReader(
         try
         {
             // A failing disk can block the calling thread.
-            return (await Task.Run(() => read(token), token).WaitAsync(PartTimeout, time, token), null);
+            return (await Task.Run(() => read(token), token).WaitAsync(timeout, time, token), null);
         }
         catch (Exception e) when (!cancellationToken.IsCancellationRequested)
         {
             await abandoned.CancelAsync();
             var cause =
-                e is TimeoutException ? $"There was no response within {Durations.Format(PartTimeout)}." : e.Message;
+                e is TimeoutException ? $"There was no response within {Durations.Format(timeout)}." : e.Message;
             return (null, $"Failed to read {name}: {cause}");
         }
     }

@@ -67,7 +67,14 @@ internal sealed class StoreServers(
             return;
         }
 
-        var down = (monitor?.Latest?.Nodes ?? []).Where(node => !node.IsReachable).Select(node => node.Id).ToList();
+        // A node that has only missed the last poll would otherwise be shown with the verdict of an earlier check.
+        var status = monitor?.Latest;
+        if (monitor is not null && status?.Nodes.Any(node => !node.IsReachable) == true)
+        {
+            status = await monitor.RefreshAsync(cancellationToken);
+        }
+
+        var down = (status?.Nodes ?? []).Where(node => !node.IsReachable).Select(node => node.Id).ToList();
         var peers = await cluster.ListPeersAsync(cancellationToken);
         await Task.WhenAll(peers.ExceptBy(down, peer => peer.Id, StringComparer.Ordinal).Select(RehearseOneAsync));
 

@@ -157,7 +157,7 @@ internal sealed class StoreStartup(
         store = await SeedAsync(store, cancellationToken);
         store.Protection?.RequireLog();
         await RenewOwnershipUnlessConvertingAsync(store, cancellationToken);
-        await CheckTiersAsync(store.Tiers, cancellationToken);
+        await CheckTiersAsync(store.Tiers, TierWait, cancellationToken);
         return store with
         {
             IgnoresPublicAclsByDefault = await PublicAclDefault.IsIgnoreAsync(metadata, options, cancellationToken),
@@ -458,11 +458,20 @@ internal sealed class StoreStartup(
         }
     }
 
-    /// <summary>Updates the state of each responsive tier. A slow one holds up neither startup nor the status.</summary>
-    public static async Task CheckTiersAsync(StorageTiers tiers, CancellationToken cancellationToken) =>
-        await Task.WhenAll(tiers.All.Select(tier => tier.CheckAsync(cancellationToken)))
-            .WaitAsync(TierWait, TimeProvider.System, cancellationToken)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    /// <summary>Updates the state of each tier that responds in time.</summary>
+    /// <param name="directoryWait">The wait for a local tier. Unlike a provider, it fails at once, so a longer wait does not slow down an outage.</param>
+    public static async Task CheckTiersAsync(
+        StorageTiers tiers,
+        TimeSpan directoryWait,
+        CancellationToken cancellationToken
+    )
+    {
+        await Task.WhenAll(tiers.All.Select(CheckAsync)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        Task CheckAsync(StorageTier tier) =>
+            tier.CheckAsync(cancellationToken)
+                .WaitAsync(tier.Kind == "local" ? directoryWait : TierWait, TimeProvider.System, cancellationToken);
+    }
 
     private async ValueTask CloseAsync()
     {

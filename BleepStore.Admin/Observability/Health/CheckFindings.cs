@@ -44,6 +44,9 @@ internal static class CheckFindings
     /// <summary>Words the failure of a probe, so that two probes of one dependency give one finding.</summary>
     public static string DescribeFailure(string name, string cause) => $"The {name} failed its health check: {cause}";
 
+    public static bool HasTimedOut(HealthReportEntry entry) =>
+        entry.Exception is TimeoutException or OperationCanceledException;
+
     private static Dictionary<string, object> Carry(StatusFinding finding) =>
         new(StringComparer.Ordinal) { [Key] = finding };
 
@@ -51,7 +54,7 @@ internal static class CheckFindings
         entry switch
         {
             { Description: { } description } => description,
-            { Exception: TimeoutException or OperationCanceledException } => $"The {name} health check timed out.",
+            _ when HasTimedOut(entry) => $"The {name} health check timed out.",
             _ => DescribeFailure(name, entry.Exception?.Message ?? "It gave no reason."),
         };
 }
