@@ -58,9 +58,10 @@ public sealed class LocalCommandTests : IDisposable
 
         async Task ShouldReachAsync(string name)
         {
+            // A server whose test write takes two seconds is unhealthy for that moment. A server that is not found stays so.
+            await TestTimeout.UntilAsync(async () => (await RunAsync($"health --config {FileOf("a")}")).ExitCode == 0);
             string[] commands =
             [
-                "health",
                 $"user create {name}",
                 $"bucket create {name} --key write",
                 $"bucket public add {name}/shared",
@@ -256,7 +257,15 @@ public sealed class LocalCommandTests : IDisposable
             record = RuntimeFiles.List(Variables).ShouldHaveSingleItem().Record with { AdminPort = port };
         }
 
-        await using var stale = RuntimeFiles.Create(Runtime, record);
+        // Without a store path, the command does not test the store's lock, which it would hold for a moment while the next server starts.
+        await using var stale = RuntimeFiles.Create(Runtime, record with { StorePath = null });
+
+        // Between the two runtime files, the command tries the configured port. No other test's server may have that port.
+        await File.WriteAllTextAsync(
+            FileOf("a"),
+            $"server: {{admin_port: {TestPorts.Allocate()}, admin_token: {AdminToken}}}",
+            Token
+        );
         var command = RunAsync($"status --wait --config {FileOf("a")}");
 
         // The command looks for its server once, and then again in each round.
@@ -365,7 +374,11 @@ public sealed class LocalCommandTests : IDisposable
 
     private async Task<TestServer> StartAsync(string name, Action<TestServerOptions>? configure = null)
     {
-        await File.WriteAllTextAsync(FileOf(name), $"server: {{admin_token: {AdminToken}}}", Token);
+        if (!File.Exists(FileOf(name)))
+        {
+            await File.WriteAllTextAsync(FileOf(name), $"server: {{admin_token: {AdminToken}}}", Token);
+        }
+
         var server = await TestServer.StartAsync(options =>
         {
             options.DataDirectory = Directory.CreateDirectory(_home.Join(name)).FullName;

@@ -28,7 +28,7 @@ public sealed class RuntimeFileProcessTests
         );
         await server.KillAsync(Token);
         var stale = Directory.GetFiles(runtime.Path).ShouldHaveSingleItem();
-        (await HealthAsync()).ShouldBe(ExitCodes.Usage);
+        (await ListBucketsAsync()).ShouldBe(ExitCodes.Usage);
 
         await server.RestartAsync(Token);
         var file = Directory.GetFiles(runtime.Path).ShouldHaveSingleItem();
@@ -37,19 +37,19 @@ public sealed class RuntimeFileProcessTests
             new ToolCommand("mkfifo", "-m", "600", runtime.Join("bleepstore-server-pipe.json")),
             Token
         );
-        (await HealthAsync()).ShouldBe(0);
+        (await ListBucketsAsync()).ShouldBe(0);
 
         await ToolProcess.RunSuccessfullyAsync(new ToolCommand("chown", "65534", file), Token);
-        (await HealthAsync()).ShouldBe(ExitCodes.Usage);
+        (await ListBucketsAsync()).ShouldBe(ExitCodes.Usage);
         await ToolProcess.RunSuccessfullyAsync(new ToolCommand("chown", "65534", server.DataDirectory), Token);
-        (await HealthAsync()).ShouldBe(0);
+        (await ListBucketsAsync()).ShouldBe(0);
 
         (await server.StopAsync(Token)).ShouldBe(0);
         File.Exists(file).ShouldBeFalse();
 
-        Task<int> HealthAsync() =>
+        Task<int> ListBucketsAsync() =>
             CommandLineApp.RunAsync(
-                ["health", "--config", broken, "--data", server.DataDirectory],
+                ["bucket", "list", "--config", broken, "--data", server.DataDirectory],
                 new Dictionary<string, string> { [EnvironmentSettings.RuntimeDirectoryVariable] = runtime.Path },
                 TextWriter.Null,
                 TextWriter.Null

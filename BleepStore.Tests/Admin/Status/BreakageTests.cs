@@ -63,7 +63,9 @@ public sealed class BreakageTests : IAsyncDisposable
         _onDisk.Set("server.domains", "s3.example.com");
 
         await _store.RunSuccessfullyAsync("status");
-        (await _store.RunSuccessfullyAsync("status", "--wait", "--timeout", "30s")).ShouldContain("server.domains");
+        (await _store.RunSuccessfullyAsync("status", "--wait", "--timeout", StatusProbe.WaitLimit)).ShouldContain(
+            "server.domains"
+        );
         await ShouldCureAsync(StatusKinds.RestartPending, _store.StartAsync);
     }
 
@@ -306,7 +308,7 @@ public sealed class BreakageTests : IAsyncDisposable
         output.Split(pool.Disks[1]).Length.ShouldBe(2, $"the check must name the disk once: {output}");
         (await pool.Server.RunCommandAsync("status", "--wait", "--timeout", "1s")).ExitCode.ShouldBe(1);
         await StatusProbe.ShouldCureAsync(() => pool.Server, StatusKinds.DiskOffline);
-        await pool.RunAsync(0, "status", "--wait", "--timeout", "30s");
+        await pool.RunAsync(0, "status", "--wait", "--timeout", StatusProbe.WaitLimit);
     }
 
     [Fact]

@@ -46,23 +46,31 @@ public sealed class SeveralServersStatusTests
         cluster.Nodes[1].Configure += options => onDisk = options;
         await cluster.StartAsync();
         var first = cluster.Nodes[0];
-        (await first.RunSuccessfullyAsync("status", "--wait", "--timeout", "30s")).ShouldMatch(
+        (await first.RunSuccessfullyAsync("status", "--wait", "--timeout", StatusProbe.WaitLimit)).ShouldMatch(
             "Restart +Safe, one server at a time. Restart check: ok"
         );
 
         onDisk!.Set("cluster.secret", "a-mistyped-secret-of-this-test-cluster-0123");
-        var view = await first.Server.ReadOverviewAsync();
+
+        // A node that takes four seconds to respond counts as unreachable. The first status that has heard every node must have the verdict.
+        var view = await first.Server.WaitForOverviewAsync(found => ListUnreachable(found) is []);
         view.Findings!.Single(finding => finding.Code == "restart_would_fail").Servers.ShouldBe(["n1"]);
         view.Restart!.IsSafe.ShouldBeFalse();
         onDisk.Set("cluster.secret", InProcessCluster.Secret);
 
         await cluster.Nodes[2].StopAsync();
-        (await first.Server.WaitForFindingAsync(StatusKinds.NodeUnreachable)).Servers.ShouldBe(["n2"]);
-        view = await first.Server.ReadOverviewAsync();
+        view = await first.Server.WaitForOverviewAsync(found => ListUnreachable(found) is ["n2"]);
         view.Servers!.Single(server => server.Name == "n2").Version.ShouldBeNull();
         view.Restart!.IsSafe.ShouldBeFalse();
         await StatusProbe.ShouldCureAsync(() => first.Server, StatusKinds.NodeUnreachable, cluster.Nodes[2].StartAsync);
-        await cluster.Nodes[2].RunSuccessfullyAsync("status", "--wait", "--timeout", "30s");
+        await cluster.Nodes[2].RunSuccessfullyAsync("status", "--wait", "--timeout", StatusProbe.WaitLimit);
+
+        static string[] ListUnreachable(StatusFinding[] findings) =>
+            [
+                .. findings
+                    .Where(finding => finding.Code == StatusKinds.NodeUnreachable.Code)
+                    .SelectMany(finding => finding.Servers),
+            ];
     }
 
     [Fact]
@@ -97,7 +105,7 @@ public sealed class SeveralServersStatusTests
             found.Any(finding => finding is { Code: "backup_failed", Servers.Length: 2 })
             && found.Any(finding => finding.Code == "settings_rolling_out")
         );
-        (await second.RunSuccessfullyAsync("status", "--wait", "--timeout", "30s")).ShouldMatch(
+        (await second.RunSuccessfullyAsync("status", "--wait", "--timeout", StatusProbe.WaitLimit)).ShouldMatch(
             "Restart +Safe, one server at a time"
         );
 

@@ -11,6 +11,9 @@ namespace BleepStore.Tests.Admin.Status;
 /// <summary>Acts as an operator who knows only <c>bleepstore status</c> and the actions that it gives.</summary>
 internal static class StatusProbe
 {
+    /// <summary>The <c>--timeout</c> for a wait that must succeed.</summary>
+    public static readonly string WaitLimit = $"{TestTimeout.Limit.TotalSeconds:0}s";
+
     public static async Task<(int ExitCode, string Output)> RunCommandAsync(
         this TestServer server,
         params string[] arguments
@@ -49,14 +52,20 @@ internal static class StatusProbe
     public static async Task<StatusFinding[]> WaitForFindingsAsync(
         this TestServer server,
         Func<StatusFinding[], bool> isExpected
+    ) => (await server.WaitForOverviewAsync(isExpected)).Findings!;
+
+    /// <summary>Returns the first status whose findings are as expected.</summary>
+    public static async Task<OverviewView> WaitForOverviewAsync(
+        this TestServer server,
+        Func<StatusFinding[], bool> isExpected
     )
     {
-        StatusFinding[] findings = [];
+        OverviewView? view = null;
         var failure = await Record.ExceptionAsync(() =>
-            TestTimeout.UntilAsync(async () => isExpected(findings = (await server.ReadOverviewAsync()).Findings!))
+            TestTimeout.UntilAsync(async () => isExpected((view = await server.ReadOverviewAsync()).Findings!))
         );
-        failure.ShouldBeNull($"The last findings were: {string.Join<StatusFinding>('\n', findings)}");
-        return findings;
+        failure.ShouldBeNull($"The last findings were: {string.Join<StatusFinding>('\n', view?.Findings ?? [])}");
+        return view!;
     }
 
     /// <summary>Waits for a finding, performs its action, and requires that the finding and all problems end.</summary>
