@@ -12,7 +12,7 @@ internal static class CloneEvents
         var snapshot = await BackupEvents.TakeAsync(world);
 
         // The disks of a copied pool would need the original's paths, on another host.
-        var isCopy = store.Settings.Layout == Layout.OneDisk && world.Chance(70);
+        var isCopy = store.Settings.Layout == Layout.OneDisk && world.Chance(85);
         var (clone, model) = isCopy
             ? await CopyAsync(world)
             : await BackupEvents.RestoreElsewhereAsync(world, "clone", snapshot);
@@ -53,7 +53,7 @@ internal static class CloneEvents
         StoreFiles.Synchronize(store.Settings.Home, clone.Settings.Home);
 
         // Without its original, a clone can also lock the original's local tier.
-        var isAlone = world.Chance(60);
+        var isAlone = world.Chance(70);
         if (store.Settings.HasLocalTier && !isAlone)
         {
             clone.Settings = clone.Settings with { TierLocation = world.NewPath("tier") };

@@ -72,11 +72,16 @@ internal static class DiskEvents
 
     public static async Task ChangeCodeAsync(World world)
     {
+        await ChooseCodeAsync(world);
+        await world.MidwayAsync();
+    }
+
+    public static Task ChooseCodeAsync(World world)
+    {
         var parity = world.Pick(1, 2, 2);
         var data = world.Random.Next(1, world.Store.Settings.Disks.Length - parity + 1);
         world.Store.Code = world.Chance(20) ? null : $"{data}+{parity}";
-        await world.Store.RunAsync("disk", "code", world.Store.Code ?? "auto");
-        await world.MidwayAsync();
+        return world.Store.RunAsync("disk", "code", world.Store.Code ?? "auto");
     }
 
     public static async Task CompareCodeAsync(Site site)

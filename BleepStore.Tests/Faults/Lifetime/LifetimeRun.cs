@@ -112,6 +112,11 @@ internal static class LifetimeRun
     private static async Task SetUpAsync(World world)
     {
         await world.StartAsync();
+        if (world.Plan is { Layout: Layout.Pool, IsTour: false } && world.Chance(80))
+        {
+            await DiskEvents.ChooseCodeAsync(world);
+        }
+
         await BucketRequests.CreateAllAsync(world);
         await (world.Has(Features.Replication) ? Standby.CreateAsync(world) : Task.CompletedTask);
         await StatusClaims.HealAsync(world);

@@ -37,7 +37,26 @@ internal static class RewindEvents
                 await ObjectRequests.DeleteAsync(world, bucket, key);
             }
 
+            if (!world.Plan.IsTour && !bucket.HasObjectLock && world.Chance(40))
+            {
+                await DestroyEarlierVersionAsync(world, bucket, past.Buckets[bucket.Name]);
+            }
+
             await RewindAsync(world, bucket, prefix, time, past.Buckets[bucket.Name]);
+        }
+    }
+
+    /// <summary>Permanently deletes a version that the rewind would restore.</summary>
+    private static async Task DestroyEarlierVersionAsync(World world, ModelBucket bucket, ModelBucket past)
+    {
+        var candidates = bucket
+            .Versions.Where(entry => past.Current(entry.Key)?.Id == entry.Version.Id)
+            .Where(entry => !LifecycleModel.Selects(entry.Key))
+            .ToList();
+        if (candidates.Count > 0)
+        {
+            var (key, version) = candidates[world.Random.Next(candidates.Count)];
+            await ObjectRequests.DeleteVersionAsync(world, bucket, key, version);
         }
     }
 

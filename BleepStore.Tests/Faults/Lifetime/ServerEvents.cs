@@ -23,14 +23,14 @@ internal static class ServerEvents
     public static async Task EditConfigurationAsync(World world)
     {
         var store = world.Store;
-        if (store.Settings.Users.Length > 0 && world.Chance(60))
+        if (store.Settings.Users.Length > 0 && world.Chance(80))
         {
             await SetFirstUserEnabledAsync(store, isEnabled: false);
         }
 
         var original = store.Settings;
         await ApplyAsync(world, Edit(world, original));
-        if (world.Chance(50))
+        if (world.Chance(70))
         {
             await ApplyAsync(world, original);
         }
@@ -75,7 +75,7 @@ internal static class ServerEvents
 
     private static SiteSettings Edit(World world, SiteSettings settings)
     {
-        var users = settings.Users.Skip(world.Chance(70) ? 1 : 0).ToList();
+        var users = settings.Users.Skip(world.Chance(80) ? 1 : 0).ToList();
         if (world.Chance(Features.Users, 80))
         {
             users.Add(AccessSteps.DrawDeclaredUser(world));
