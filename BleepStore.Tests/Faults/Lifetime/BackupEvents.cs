@@ -34,7 +34,7 @@ internal static class BackupEvents
         world.Model = model;
         world.History.RemoveAll(state => state.Time > snapshot.Time);
         world.Standby?.IsAhead = !isFresh;
-        world.Standby?.IsPaused &= isFresh;
+        world.Standby?.IsPaused = snapshot.IsPaused;
         await StatusClaims.ClaimAsync(world);
         await LifecycleModel.CatchUpAsync(world);
         if (world.Standby is { } standby)
@@ -113,7 +113,8 @@ internal static class BackupEvents
             .ListSnapshots(store.Settings.BackupTarget)
             .Except(before, StringComparer.Ordinal)
             .Single();
-        return world.Backup = new Snapshot(name, world.Model.Copy(), world.Now, savedKey);
+        var isPaused = world.Standby is { IsPaused: true };
+        return world.Backup = new Snapshot(name, world.Model.Copy(), world.Now, savedKey, isPaused);
     }
 
     private static async Task<bool> TryRestoreBucketAsync(World world, Snapshot snapshot, ModelBucket saved)

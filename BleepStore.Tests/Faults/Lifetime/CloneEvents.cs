@@ -37,6 +37,7 @@ internal static class CloneEvents
         await clone.TryAsync(["backup", "--keep", "1", "--url", clone.Server.AdminEndpoint!.ToString()]);
         await clone.StopAsync();
         await (store.IsRunning ? Task.CompletedTask : store.StartAsync());
+        await StatusClaims.RequireOwnershipAsync(store, "a clone takes nothing from its original");
         var snapshots = await store.RunAsync("backup", "list");
         BrokenClaimException.Require(
             snapshots.Output.Contains(snapshot.Name, StringComparison.Ordinal),

@@ -45,6 +45,9 @@ internal sealed record LifetimePlan(int Seed, Layout Layout, Features Features, 
     /// <summary>The arguments of <see cref="LifetimeWorker"/> that draw this plan.</summary>
     public string Arguments { get; private init; } = "";
 
+    /// <summary>A standby that never takes over has one disk, which costs the least. Dropping steps does not change it.</summary>
+    public Layout StandbyLayout { get; private init; }
+
     public string Name => IsTour ? $"tour {Seed}" : $"seed {Seed}";
 
     /// <summary>Only the seeds that leave 3 when divided by 4 need PostgreSQL.</summary>
@@ -104,9 +107,10 @@ internal sealed record LifetimePlan(int Seed, Layout Layout, Features Features, 
 
     private bool Allows(StepKind kind) => Has(kind.Needs) && kind.Layouts.Contains(Layout);
 
-    private LifetimePlan With(IEnumerable<StepKind> kinds, Random random) =>
-        this with
-        {
-            Steps = [.. kinds.Select((kind, number) => new Step(number, kind, random.Next()))],
-        };
+    private LifetimePlan With(IEnumerable<StepKind> kinds, Random random)
+    {
+        Step[] steps = [.. kinds.Select((kind, number) => new Step(number, kind, random.Next()))];
+        var failsOver = Array.Exists(steps, step => step.Kind == StepKinds.Failover);
+        return this with { Steps = steps, StandbyLayout = failsOver ? Layout : Layout.OneDisk };
+    }
 }

@@ -53,7 +53,7 @@ internal sealed class Standby(World world, Site site) : IAsyncDisposable
     {
         await (world.Standby?.Site.DisposeAsync() ?? ValueTask.CompletedTask);
         await (world.Standby?.DisposeAsync() ?? ValueTask.CompletedTask);
-        var site = world.AddSite("standby", world.Relocate(world.Store.Settings, world.Plan.Layout));
+        var site = world.AddSite("standby", world.Relocate(world.Store.Settings, world.Plan.StandbyLayout));
         await world.StartEmptyAsync(site);
         var standby = world.Standby = new Standby(world, site);
         foreach (var bucket in standby.Buckets)

@@ -62,6 +62,14 @@ internal static class StatusClaims
         }
     }
 
+    /// <summary>Checks that the status asks for no claim.</summary>
+    public static async Task RequireOwnershipAsync(Site site, string claim)
+    {
+        var status = await ReadAsync(site, attempt: 5);
+        var asksForClaim = Array.Exists(FindingsOf(status), finding => CommandOf(finding) is ["storage", "claim", ..]);
+        BrokenClaimException.Require(!asksForClaim, claim, status.Output);
+    }
+
     /// <summary>Waits until the status admits a problem that the event has caused.</summary>
     public static Task AwaitProblemAsync(World world, Site site, string problem) =>
         world.Wait.UntilAsync($"status reports {problem}", async () =>
@@ -88,10 +96,13 @@ internal static class StatusClaims
             ? [.. status.Json["findings"]!.AsArray().OfType<JsonNode>()]
             : [];
 
+    private static string[] CommandOf(JsonNode finding) =>
+        [.. finding["action"]!["command"]?.AsArray().Select(word => (string)word!) ?? []];
+
     /// <summary>Runs a finding's command. It may fail, because a finding can clear by itself. Most pages ask to fix a cause, which the event has done.</summary>
     private static async Task FollowAsync(World world, JsonNode finding)
     {
-        string[] command = [.. finding["action"]!["command"]?.AsArray().Select(word => (string)word!) ?? []];
+        var command = CommandOf(finding);
         if (command.SequenceEqual(Claim, StringComparer.Ordinal))
         {
             await TryClaimAsync(world);

@@ -18,6 +18,8 @@ internal static class StepKinds
 
     public static StepKind Specimens { get; } = new("specimens", 1, SpecimenSteps.CreateAsync);
 
+    public static StepKind Failover { get; } = new("failover", 2, SuccessorEvents.FailOverAsync, Features.Replication);
+
     public static StepKind[] Requests { get; } =
     [
         new("put", 24, ObjectRequests.PutAsync) { IsMidway = true },
@@ -54,7 +56,7 @@ internal static class StepKinds
         new("move", 3, SuccessorEvents.MoveAsync) { Layouts = Local },
         new("engine", 3, SuccessorEvents.ChangeEngineAsync),
         new("import", 3, ImportEvents.ImportAsync),
-        new("failover", 2, SuccessorEvents.FailOverAsync, Features.Replication),
+        Failover,
         new("new-standby", 1, SuccessorEvents.ReplaceStandbyAsync, Features.Replication),
         new("clone", 3, CloneEvents.CloneAsync),
         new("rewind", 3, RewindEvents.RewindAsync),

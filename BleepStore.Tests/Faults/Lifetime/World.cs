@@ -19,7 +19,8 @@ internal sealed record LifetimeOptions(string? Postgres, TimeSpan Patience)
 
 /// <summary>A backup, and the state that restoring it brings back.</summary>
 /// <param name="RootKey">The operator's saved copy of the root key, or null if the snapshot includes it.</param>
-internal sealed record Snapshot(string Name, S3Model Model, DateTimeOffset Time, byte[]? RootKey);
+/// <param name="IsPaused">True if the operator had paused replication.</param>
+internal sealed record Snapshot(string Name, S3Model Model, DateTimeOffset Time, byte[]? RootKey, bool IsPaused);
 
 /// <summary>The state of one run. The model outlives every <see cref="Site"/>.</summary>
 internal sealed class World : IAsyncDisposable
