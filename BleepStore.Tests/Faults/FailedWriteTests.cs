@@ -1,6 +1,4 @@
 using System.Net;
-using System.Text;
-using System.Xml.Linq;
 using BleepStore.Tests.Faults.Crash;
 
 namespace BleepStore.Tests.Faults;
@@ -21,7 +19,7 @@ public sealed class FailedWriteTests
         using var faults = await FaultLibrary.CompileAsync(Token);
         await using var bed = await FaultFixture.StartAsync(directory.Path, faults.Environment, Token);
         (await bed.TryPutAsync("before", 300_000, Token)).ShouldBeTrue();
-        var upload = await BeginUploadAsync(bed);
+        var upload = await bed.Client.CreateUploadAsync("parts", Token);
 
         faults.Fail(call, "/objects/", error);
         foreach (var length in new[] { 5000, 70_000, 3_000_000 })
@@ -162,16 +160,6 @@ public sealed class FailedWriteTests
                 throw new TimeoutException($"Did not come true: {what}.", e);
             }
         }
-    }
-
-    private static async Task<string> BeginUploadAsync(FaultFixture bed)
-    {
-        var answer = (await bed.Client.SendAsync("POST", "/crash/parts?uploads", [], Token)).Expect(HttpStatusCode.OK);
-        return XDocument
-            .Parse(Encoding.UTF8.GetString(answer.Body))
-            .Descendants()
-            .Single(element => element.Name.LocalName == "UploadId")
-            .Value;
     }
 
     private static Task<CrashResponse> UploadPartAsync(FaultFixture bed, string upload) =>

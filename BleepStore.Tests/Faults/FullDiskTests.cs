@@ -1,6 +1,4 @@
 using System.Net;
-using System.Text;
-using System.Xml.Linq;
 using BleepStore.Tests.Faults.Crash;
 
 namespace BleepStore.Tests.Faults;
@@ -21,7 +19,7 @@ public sealed class FullDiskTests(ITestOutputHelper output)
     {
         using var disk = SmallFileSystem.Mount(sizeMiB: 192);
         await using var bed = await StartAsync(disk, minFreeMiB);
-        var upload = await BeginUploadAsync(bed);
+        var upload = await bed.Client.CreateUploadAsync("parts", Token);
         await FillAsync(bed);
         output.WriteLine($"{bed.Keys.Count} objects stored, {disk.FreeBytes:N0} bytes free");
         if (minFreeMiB > 0)
@@ -161,16 +159,6 @@ public sealed class FullDiskTests(ITestOutputHelper output)
                 full = stored.Contains(false);
             }
         }
-    }
-
-    private static async Task<string> BeginUploadAsync(FaultFixture bed)
-    {
-        var answer = (await bed.Client.SendAsync("POST", "/crash/parts?uploads", [], Token)).Expect(HttpStatusCode.OK);
-        return XDocument
-            .Parse(Encoding.UTF8.GetString(answer.Body))
-            .Descendants()
-            .Single(element => element.Name.LocalName == "UploadId")
-            .Value;
     }
 
     private static Task<CrashResponse> UploadPartAsync(FaultFixture bed, string upload, int length) =>

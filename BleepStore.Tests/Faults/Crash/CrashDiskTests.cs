@@ -1,4 +1,3 @@
-using System.Globalization;
 using BleepStore.Metadata.Records;
 using BleepStore.Tests.Faults.Crash.Recording;
 
@@ -15,10 +14,7 @@ public sealed class CrashDiskTests(CrashDiskTests.FirstRecording first, ITestOut
     private const int DisksPerLook = 25;
     private const int DisksPerMutant = 500;
 
-    private static readonly int Seed = int.Parse(
-        Environment.GetEnvironmentVariable("BLEEPSTORE_SEED") ?? "20261125",
-        CultureInfo.InvariantCulture
-    );
+    private static readonly int Seed = Seeds.Of("BLEEPSTORE_SEED", usual: 20261125);
 
     private static readonly Dictionary<string, Func<List<TraceRecord>, List<TraceRecord>>> Mutants = new(
         StringComparer.Ordinal

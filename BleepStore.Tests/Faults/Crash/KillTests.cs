@@ -42,10 +42,7 @@ public sealed class KillTests(ITestOutputHelper output)
     {
         var token = TestContext.Current.CancellationToken;
         var kills = RunLength.Of(usual: 8, release: 25, "BLEEPSTORE_KILLS");
-        var seed = int.Parse(
-            Environment.GetEnvironmentVariable("BLEEPSTORE_SEED") ?? "20261120",
-            CultureInfo.InvariantCulture
-        );
+        var seed = Seeds.Of("BLEEPSTORE_SEED", usual: 20261120);
         output.WriteLine($"seed {seed}, {kills} kills");
         var random = new Random(seed);
         await using var server = await ServerProcess.StartAsync(new ServerProcessOptions(), token);

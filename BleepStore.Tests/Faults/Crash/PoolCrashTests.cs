@@ -1,4 +1,3 @@
-using System.Globalization;
 using BleepStore.Tests.Faults.Crash.Recording;
 
 namespace BleepStore.Tests.Faults.Crash;
@@ -13,10 +12,7 @@ public sealed class PoolCrashTests(PoolCrashTests.Recorded recorded, ITestOutput
     private const int LossesPerAttempt = 10;
     private const int LossesPerMutant = 200;
 
-    private static readonly int Seed = int.Parse(
-        Environment.GetEnvironmentVariable("BLEEPSTORE_SEED") ?? "20261226",
-        CultureInfo.InvariantCulture
-    );
+    private static readonly int Seed = Seeds.Of("BLEEPSTORE_SEED", usual: 20261226);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 

@@ -1,4 +1,3 @@
-using System.Globalization;
 using BleepStore.Tests.Faults.Crash.Recording;
 
 namespace BleepStore.Tests.Faults.Crash;
@@ -13,10 +12,7 @@ public sealed class RootKeyCrashTests(RootKeyCrashTests.RotationsRecording rotat
     private const int DisksPerLook = 50;
     private const int DisksPerMutant = 600;
 
-    private static readonly int Seed = int.Parse(
-        Environment.GetEnvironmentVariable("BLEEPSTORE_SEED") ?? "20261126",
-        CultureInfo.InvariantCulture
-    );
+    private static readonly int Seed = Seeds.Of("BLEEPSTORE_SEED", usual: 20261126);
 
     // Other tests cover the syncs of the initial key.
     private static readonly Dictionary<string, Func<TraceSync, bool>> Mutants = new(StringComparer.Ordinal)

@@ -18,10 +18,7 @@ public sealed class VersionKillTests(ITestOutputHelper output)
     {
         var token = TestContext.Current.CancellationToken;
         var kills = RunLength.Of(usual: 6, release: 12, "BLEEPSTORE_KILLS");
-        var seed = int.Parse(
-            Environment.GetEnvironmentVariable("BLEEPSTORE_SEED") ?? "20261125",
-            CultureInfo.InvariantCulture
-        );
+        var seed = Seeds.Of("BLEEPSTORE_SEED", usual: 20261125);
         var random = new Random(seed);
         await using var server = await ServerProcess.StartAsync(new ServerProcessOptions(), token);
         using var client = new CrashClient { Endpoint = server.S3Url };

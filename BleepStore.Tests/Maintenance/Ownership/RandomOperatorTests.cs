@@ -1,4 +1,3 @@
-using System.Globalization;
 using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Tests.Maintenance.Ownership;
@@ -37,10 +36,7 @@ public sealed class RandomOperatorTests(ITestOutputHelper output) : IAsyncLifeti
     [Fact]
     public async Task No_sequence_of_undone_mistakes_loses_an_acknowledged_object()
     {
-        var seed = int.Parse(
-            Environment.GetEnvironmentVariable("BLEEPSTORE_SEED") ?? "24",
-            CultureInfo.InvariantCulture
-        );
+        var seed = Seeds.Of("BLEEPSTORE_SEED", usual: 24);
         _random = new Random(seed);
         Func<Task>[] kinds =
         [

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Faults.Crash.Recording;
@@ -26,11 +25,7 @@ internal static class LinkRecording
         await worker.RenameAsync(length: 600_000, Renames, cancellationToken);
         await server.StopAsync(cancellationToken);
         var history = new History(bucketAnswered, worker.Changes, [], []) { HasPool = hasPool };
-        await File.WriteAllTextAsync(
-            Path.Combine(directory, ServerRecording.HistoryFile),
-            JsonSerializer.Serialize(history),
-            cancellationToken
-        );
+        await ServerRecording.SaveHistoryAsync(directory, history, cancellationToken);
         return new ServerRecording(Trace.Load(recorder.TracePath), history);
     }
 }

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net;
-using System.Text.Json;
 using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Faults.Crash.Recording;
@@ -55,11 +54,7 @@ internal static class LostSyncRecording
         await server.KillAsync(cancellationToken);
         trace.ShouldContain(record => record.Operation == TraceOperation.SyncFail);
         var history = new History(bucketAnswered, changes, [], []);
-        await File.WriteAllTextAsync(
-            Path.Combine(directory, ServerRecording.HistoryFile),
-            JsonSerializer.Serialize(history),
-            cancellationToken
-        );
+        await ServerRecording.SaveHistoryAsync(directory, history, cancellationToken);
         return new ServerRecording(trace, history);
     }
 

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 using BleepStore.Api.CommandLine;
 using BleepStore.Provisioning.Store;
 using BleepStore.Storage.Pool.Disks;
@@ -56,11 +55,7 @@ internal static class PoolRecording
         {
             HasPool = true,
         };
-        await File.WriteAllTextAsync(
-            Path.Combine(directory, ServerRecording.HistoryFile),
-            JsonSerializer.Serialize(history),
-            cancellationToken
-        );
+        await ServerRecording.SaveHistoryAsync(directory, history, cancellationToken);
         return new ServerRecording(Trace.Load(recorder.TracePath), history);
 
         Task WorkAsync()

@@ -9,7 +9,7 @@ internal sealed class ServerRecording(List<TraceRecord> trace, History history)
     private const int Workers = 6;
     private const int AnswersPerLife = 180;
     private const string TraceFile = "trace";
-    public const string HistoryFile = "history.json";
+    private const string HistoryFile = "history.json";
 
     public List<TraceRecord> Trace => trace;
 
@@ -82,11 +82,7 @@ internal sealed class ServerRecording(List<TraceRecord> trace, History history)
             [.. workers.SelectMany(worker => worker.Uploads)],
             [.. versionWorkers.SelectMany(worker => worker.Changes)]
         );
-        await File.WriteAllTextAsync(
-            Path.Combine(directory, HistoryFile),
-            JsonSerializer.Serialize(history),
-            cancellationToken
-        );
+        await SaveHistoryAsync(directory, history, cancellationToken);
         return new ServerRecording(Recording.Trace.Load(recorder.TracePath), history);
     }
 
@@ -140,6 +136,14 @@ internal sealed class ServerRecording(List<TraceRecord> trace, History history)
 
     /// <summary>Returns the data directory of a recording, which is the only recorded directory.</summary>
     public static string DataOf(string directory) => Path.Combine(directory, "data");
+
+    /// <summary>Writes the history next to the trace, where <see cref="Keep"/> finds it.</summary>
+    public static Task SaveHistoryAsync(string directory, History history, CancellationToken cancellationToken) =>
+        File.WriteAllTextAsync(
+            Path.Combine(directory, HistoryFile),
+            JsonSerializer.Serialize(history),
+            cancellationToken
+        );
 
     /// <summary>Saves the trace and the history for debugging.</summary>
     public static void Keep(string directory, string to)
