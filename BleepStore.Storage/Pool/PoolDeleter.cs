@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using BleepStore.Storage.Pool.Disks;
-using BleepStore.Storage.Pool.Layout;
 
 namespace BleepStore.Storage.Pool;
 
@@ -42,7 +41,8 @@ internal sealed class PoolDeleter(PoolContext pool)
         {
             try
             {
-                shards.AddRange(Locate(layout, blob));
+                layout.RequireKnownPlacement(blob);
+                shards.AddRange(layout.PlacementOf(blob).ListShards(blob.Id, blob.Length));
             }
             catch (IOException e)
             {
@@ -78,13 +78,6 @@ internal sealed class PoolDeleter(PoolContext pool)
         );
         return failures;
     }
-
-    private static IEnumerable<(DiskId Disk, Shard Shard)> Locate(PoolLayout layout, StoredBlob blob) =>
-        blob.Backend != Placement.BackendName && !layout.SilentNodes.IsEmpty
-            ? throw new StorageUnavailableException(
-                $"Blob {blob.Id} may be on a node that is offline: {string.Join(", ", layout.SilentNodes)}."
-            )
-            : layout.PlacementOf(blob).ListShards(blob.Id, blob.Length);
 
     private static async ValueTask<bool> TryDeleteAsync(
         IDisk? disk,

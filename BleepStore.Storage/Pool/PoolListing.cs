@@ -15,7 +15,7 @@ internal static class PoolListing
     /// <remarks>A blob that is not in use has no locator in the metadata. It is listed last, with a placement built from the shards that were found.</remarks>
     /// <param name="boots">The boots whose blobs to list, or null for all. The other blobs are not looked up.</param>
     /// <exception cref="StorageUnavailableException">
-    /// Some disks are offline. The exception is thrown after the blobs on the online disks have been listed.
+    /// Some disks are offline or unknown. The exception is thrown after the blobs on the online disks have been listed.
     /// </exception>
     public static async IAsyncEnumerable<StoredBlob> ListAsync(
         PoolContext pool,
@@ -29,7 +29,6 @@ internal static class PoolListing
         var offline = layout
             .Map.Disks.Where(entry => entry.IsMember && !layout.IsOnline(entry.Id))
             .Select(entry => entry.ToString())
-            .Concat(layout.SilentNodes)
             .ToList();
         foreach (var disk in layout.Disks.Where(disk => disk.Status.IsOnline))
         {
@@ -68,14 +67,20 @@ internal static class PoolListing
             }
         }
 
+        var gaps = new List<string>();
         if (offline.Count > 0)
         {
-            throw new StorageUnavailableException(
-                $"Failed to list the blobs on offline disks: {string.Join(", ", offline)}."
-            )
-            {
-                IsPartialListing = true,
-            };
+            gaps.Add($"Failed to list the blobs on offline disks: {string.Join(", ", offline)}.");
+        }
+
+        if (layout.UnknownDisksReason is { } reason)
+        {
+            gaps.Add($"The listing may have missed disks, because {reason}.");
+        }
+
+        if (gaps.Count > 0)
+        {
+            throw new StorageUnavailableException(string.Join(' ', gaps)) { IsPartialListing = true };
         }
 
         async ValueTask<bool> NextAsync(IAsyncEnumerator<Shard[]> batches, IDisk disk)

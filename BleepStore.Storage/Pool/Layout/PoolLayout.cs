@@ -73,8 +73,18 @@ internal sealed class PoolLayout
 
     public ImmutableArray<string> Nodes { get; }
 
-    /// <summary>The cluster members that have no disk in the map.</summary>
+    /// <summary>The nodes that have no disk in the map. A server outside a cluster has an empty name.</summary>
     public ImmutableArray<string> SilentNodes { get; }
+
+    /// <summary>Explains why the map may lack disks, as a clause for a message. Null if there are no <see cref="SilentNodes"/>.</summary>
+    public string? UnknownDisksReason =>
+        SilentNodes switch
+        {
+            [] => null,
+            [""] => "the metadata records no disk of this server",
+            [var node] => $"node {node} has not reported any disk",
+            _ => $"nodes {string.Join(", ", SilentNodes)} have not reported any disk",
+        };
 
     public FailureDomains Domains { get; }
 
@@ -149,6 +159,16 @@ internal sealed class PoolLayout
             .Union(Disks.Where(disk => disk.Status.HasLegacyBlobs).Select(disk => disk.Id));
         var holders = legacy.Any() ? legacy : _disks.Keys.DefaultIfEmpty();
         return new Placement(1, [.. holders.Select(id => new Slot(id, blob.Locator, IsSuspect: true))]);
+    }
+
+    /// <summary>Throws if <see cref="PlacementOf"/> may omit a disk that holds the blob, which can happen to a blob that predates the pool.</summary>
+    /// <exception cref="StorageUnavailableException">The map may lack such a disk.</exception>
+    public void RequireKnownPlacement(StoredBlob blob)
+    {
+        if (blob.Backend != Placement.BackendName && UnknownDisksReason is { } reason)
+        {
+            throw new StorageUnavailableException($"Blob {blob.Id} may be on an unknown disk, because {reason}.");
+        }
     }
 
     /// <summary>

@@ -107,7 +107,7 @@ internal static class MoveObstacles
             return $"The code {code} needs an offline or read-only disk. Bring back or replace {Name(offline)}, or add a disk.";
         }
 
-        if (layout.SilentNodes is [var node, ..])
+        if (layout.SilentNodes is [{ Length: > 0 } node, ..])
         {
             return $"Node {node} has not reported any disk. Start that node.";
         }

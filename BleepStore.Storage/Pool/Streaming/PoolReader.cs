@@ -109,11 +109,12 @@ internal sealed class PoolReader(PoolContext pool, DamageReports damage)
             pool.Time,
             cancellationToken
         );
-        return content is null && blob.Backend != Placement.BackendName && !layout.SilentNodes.IsEmpty
-            ? throw new StorageUnavailableException(
-                $"Blob {blob.Id} may be on a node that is offline: {string.Join(", ", layout.SilentNodes)}."
-            )
-            : content;
+        if (content is null)
+        {
+            layout.RequireKnownPlacement(blob);
+        }
+
+        return content;
     }
 
     private sealed class ResumingStream(PoolReader reader, StoredBlob blob, Stream content, long position, long end)
