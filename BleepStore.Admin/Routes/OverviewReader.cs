@@ -61,7 +61,7 @@ internal sealed class OverviewReader(
     {
         if (verifies)
         {
-            await StoreStartup.CheckTiersAsync(store.Tiers, PartTimeout, cancellationToken);
+            await StoreStartup.CheckTiersAsync(store.Tiers, PartTimeout, TimeProvider.System, cancellationToken);
         }
 
         var checking = health.CheckAsync(cancellationToken);

@@ -157,7 +157,7 @@ internal sealed class StoreStartup(
         store = await SeedAsync(store, cancellationToken);
         store.Protection?.RequireLog();
         await RenewOwnershipUnlessConvertingAsync(store, cancellationToken);
-        await CheckTiersAsync(store.Tiers, TierWait, cancellationToken);
+        await CheckTiersAsync(store.Tiers, TierWait, TimeProvider.System, cancellationToken);
         return store with
         {
             IgnoresPublicAclsByDefault = await PublicAclDefault.IsIgnoreAsync(metadata, options, cancellationToken),
@@ -463,6 +463,7 @@ internal sealed class StoreStartup(
     public static async Task CheckTiersAsync(
         StorageTiers tiers,
         TimeSpan directoryWait,
+        TimeProvider time,
         CancellationToken cancellationToken
     )
     {
@@ -470,7 +471,7 @@ internal sealed class StoreStartup(
 
         Task CheckAsync(StorageTier tier) =>
             tier.CheckAsync(cancellationToken)
-                .WaitAsync(tier.Kind == "local" ? directoryWait : TierWait, TimeProvider.System, cancellationToken);
+                .WaitAsync(tier.Kind == "local" ? directoryWait : TierWait, time, cancellationToken);
     }
 
     private async ValueTask CloseAsync()
