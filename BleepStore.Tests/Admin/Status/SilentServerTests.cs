@@ -55,10 +55,9 @@ public sealed class SilentServerTests
         var health = ActivatorUtilities.CreateInstance<HealthMonitor>(services, noChecks);
         var address = new TraceAddress(new NodeBoot(Node: 0, Boot: 1));
         var metadata = StoreDouble.Metadata(
-            (
-                nameof(IMetadataStore.ListServersAsync),
-                _ => new ValueTask<(long, ImmutableArray<ServerRecord>)>(listServers())
-            )
+            (nameof(IMetadataStore.ListServersAsync), _ => new ValueTask<(long, ImmutableArray<ServerRecord>)>(
+                listServers()
+            ))
         );
         var exchange = new ReportExchange(
             services.GetRequiredService<ServerFindings>().Summarize,
