@@ -11,7 +11,10 @@ internal static class ReplicationSteps
     private const string ReplicaRemoved =
         "A newer version that came from the destination was permanently deleted here, and is still current there.";
 
-    /// <summary>Queues a version that is new to the bucket. Discards the state that it had at other destinations.</summary>
+    /// <summary>
+    /// Queues a version that is new to the bucket. Discards the state that it had at other destinations. A restored replica is queued for
+    /// the destinations that it had been sent on to, because its deletion may have followed it there.
+    /// </summary>
     /// <param name="mayExist">True for an imported or restored version, which may have been replicated before.</param>
     public static ObjectRecord ReplicateNew(
         this IMetadataTransaction transaction,
@@ -21,22 +24,30 @@ internal static class ReplicationSteps
         bool mayExist = false
     )
     {
-        if (version.Replication is { Copies.IsEmpty: false } state)
+        var earlier = version.Replication;
+        if (earlier is { Copies.IsEmpty: false })
         {
-            version = version with { Replication = state.IsReplica ? state with { Copies = [] } : null };
+            version = version with { Replication = earlier.IsReplica ? earlier with { Copies = [] } : null };
         }
 
         foreach (var destination in ReplicationPlan.Of(bucket)?.Destinations ?? [])
         {
-            if (destination.Select(version) is not null)
+            var wasSentOn =
+                earlier is { IsReplica: true }
+                && earlier.Find(destination.Id) is not null
+                && !destination.IsSourceOf(version);
+            if (destination.Select(version, includesReplicas: wasSentOn) is null)
             {
-                version = transaction.Queue(
-                    new ReplicationQueue(bucket.BucketId, destination.Id),
-                    version,
-                    time,
-                    before: null,
-                    mayExist
-                );
+                continue;
+            }
+
+            var queue = new ReplicationQueue(bucket.BucketId, destination.Id);
+            version = transaction.Queue(queue, version, time, before: null, mayExist);
+            if (wasSentOn)
+            {
+                // As in a backfill, a replica that the destination still has keeps its tags, ACL and lock.
+                var copy = version.Replication!.Find(destination.Id)!;
+                version = ReplicationState.With(version, copy with { IsAddOnly = true });
             }
         }
 

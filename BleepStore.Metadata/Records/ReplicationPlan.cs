@@ -92,7 +92,7 @@ internal sealed record ReplicationDestination(string Id, string Arn, ImmutableAr
     public ReplicationDestination AsDisabled() => this with { Rules = Disabled };
 
     /// <summary>Finds the rule under which a version replicates. Returns null if the version does not replicate to this destination.</summary>
-    /// <param name="includesReplicas">True only on an operator's request.</param>
+    /// <param name="includesReplicas">True only on an operator's request, such as a backfill or a restore.</param>
     public ReplicationRule? Select(ObjectRecord version, bool includesReplicas = false) =>
         (version.Replication is not { } state || (state.IsReplica ? includesReplicas : !state.Copies.IsEmpty))
         && Match(version) is { } rule

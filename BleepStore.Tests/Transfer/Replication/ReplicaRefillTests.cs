@@ -1,4 +1,5 @@
 using Amazon.S3.Model;
+using BleepStore.Metadata.Commands;
 using static BleepStore.Tests.Transfer.Replication.ReplicationSource;
 
 namespace BleepStore.Tests.Transfer.Replication;
@@ -90,6 +91,36 @@ public sealed class ReplicaRefillTests
         await source.RunAsync(0, "status", "--wait");
 
         ((await source.Server.Client.ListVersionsAsync(destination, Token)).Versions?.Count ?? 0).ShouldBe(left);
+    }
+
+    [Theory]
+    [InlineData("third", 1)]
+    [InlineData(Bucket, 0)]
+    public async Task A_restored_replica_is_sent_on_again_but_not_to_its_sender(string destination, int arrived)
+    {
+        await using var source = await StartAsync(_ => { }, "copy", "third");
+        await source.PutRulesAsync(Rule());
+        var id = await source.PutAsync("key", content: "");
+        await source.DrainAsync();
+        await source.Root.S3Async("PUT", "/copy?replication", Document(Rule(destination)));
+        await source.RunAsync(0, "backfill", "copy", "--replicas", "--wait");
+        var copy = (await source.Metadata.FindBucketAsync("copy", Token))!;
+        var restore = new RestoreVersion
+        {
+            Time = TimeProvider.System.GetUtcNow(),
+            Bucket = copy,
+            Version = (await source.Metadata.FindObjectAsync(copy.BucketId, "key", Token))!,
+            Mode = RestoreMode.Original,
+            LatestOrder = null,
+        };
+        await source.Server.Client.DeleteObjectAsync("copy", "key", id, Token);
+        await source.Server.Client.DeleteObjectAsync(destination, "key", id, Token);
+
+        (await source.Metadata.ExecuteAsync(restore, Token)).IsDone.ShouldBeTrue();
+        await source.RunAsync(0, "status", "--wait");
+
+        ((await source.Server.Client.ListVersionsAsync(destination, Token)).Versions?.Count ?? 0).ShouldBe(arrived);
+        (await source.HeaderAsync("key", id, "copy")).ShouldBe("REPLICA");
     }
 
     private static Task<PutObjectTaggingResponse> TagAsync(ReplicationSource source, string versionId, string value) =>
