@@ -33,10 +33,7 @@ public static class SnapshotRows
         await foreach (var bucket in snapshot.EnumerateBucketsAsync(cancellationToken))
         {
             lastBucketId = Math.Max(lastBucketId, bucket.BucketId);
-            yield return new SnapshotRow(
-                SnapshotRowKind.Bucket,
-                await SummarizeRemovalsAsync(snapshot, bucket, cancellationToken)
-            );
+            yield return await ReadBucketAsync(snapshot, bucket, cancellationToken);
             await foreach (var row in ReadVersionsAsync(snapshot, bucket.BucketId, cancellationToken))
             {
                 lastOrder = Math.Max(lastOrder, (row.Record as ObjectRecord)?.Order ?? 0);
@@ -97,22 +94,27 @@ public static class SnapshotRows
         }
     }
 
-    // The restored bucket has no log of its permanent deletions. The time of the last one keeps a rewind from trusting the history before it.
-    private static async ValueTask<BucketRecord> SummarizeRemovalsAsync(
+    /// <summary>
+    /// Returns a bucket's row. Its log of permanent deletions stays behind, so the row has the time of the last one, which keeps a rewind
+    /// from trusting the history before it.
+    /// </summary>
+    public static async ValueTask<SnapshotRow> ReadBucketAsync(
         IMetadataStore snapshot,
         BucketRecord bucket,
         CancellationToken cancellationToken
-    ) =>
-        bucket.Versioning != VersioningState.Unversioned
-        && await snapshot.ListPropertiesAsync(
-            RemovalEntry.AreaOf(bucket.BucketId),
-            after: null,
-            limit: 1,
-            cancellationToken
+    )
+    {
+        var log = RemovalEntry.AreaOf(bucket.BucketId);
+        if (
+            bucket.Versioning != VersioningState.Unversioned
+            && await snapshot.ListPropertiesAsync(log, after: null, limit: 1, cancellationToken) is [var newest]
         )
-            is [var newest]
-            ? FormerLifecycle.WithGap(bucket, RemovalEntry.Parse(newest.Value).RemovedAt)
-            : bucket;
+        {
+            bucket = FormerLifecycle.WithGap(bucket, RemovalEntry.Parse(newest.Value).RemovedAt);
+        }
+
+        return new SnapshotRow(SnapshotRowKind.Bucket, bucket);
+    }
 
     private static async IAsyncEnumerable<SnapshotRow> ReadVersionsAsync(
         IMetadataStore snapshot,

@@ -192,7 +192,7 @@ internal sealed class MetadataExport(IMetadataStore snapshot, ExportSettings set
         await foreach (var bucket in snapshot.EnumerateBucketsAsync(cancellationToken))
         {
             _buckets[bucket.BucketId] = bucket.Name;
-            yield return new SnapshotRow(SnapshotRowKind.Bucket, bucket);
+            yield return await SnapshotRows.ReadBucketAsync(snapshot, bucket, cancellationToken);
         }
     }
 
