@@ -38,6 +38,7 @@ internal static class ImportEvents
         var exitCode = HasCustomerKeys(world) ? 1 : 0;
         await RestoreArchivedAsync(world, source, world.Model);
         await target.ExpectAsync(exitCode, [.. import, "--delete"]);
+        await DeleteOutdatedCopiesAsync(world, source, target);
         var model = world.Model.Copy();
         model.AccessKeys.Clear();
         AccessSteps.KeepOnly(world, model);
@@ -77,6 +78,32 @@ internal static class ImportEvents
         }
 
         await (world.Standby?.ConnectAsync() ?? Task.CompletedTask);
+    }
+
+    /// <summary>If an import cannot read every version of a key, it keeps the key's earlier copies, also those that the source has lost since.</summary>
+    private static async Task DeleteOutdatedCopiesAsync(World world, Site source, Site target)
+    {
+        foreach (var bucket in world.Model.Buckets.Values)
+        {
+            var incomplete = bucket
+                .Versions.Where(entry => entry.Version.Encryption == ModelEncryption.Customer)
+                .Select(entry => entry.Key)
+                .ToHashSet(StringComparer.Ordinal);
+            if (incomplete.Count == 0)
+            {
+                continue;
+            }
+
+            var originals = await new Comparison(world, source).ListAsync(bucket);
+            var copies = await new Comparison(world, target).ListAsync(bucket);
+            foreach (var copy in copies.Except(originals).Where(copy => incomplete.Contains(copy.Key)))
+            {
+                await world.Client.RequireAsync(
+                    target,
+                    new Call("DELETE", bucket.Name, copy.Key, $"versionId={copy.Id}")
+                );
+            }
+        }
     }
 
     private static bool HasCustomerKeys(World world) =>
