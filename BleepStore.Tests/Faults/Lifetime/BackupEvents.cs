@@ -36,11 +36,17 @@ internal static class BackupEvents
         world.Standby?.IsAhead = !isFresh;
         world.Standby?.IsPaused = snapshot.IsPaused;
         await StatusClaims.ClaimAsync(world);
-        await LifecycleModel.CatchUpAsync(world);
-        if (world.Standby is { } standby)
+        if (world.Standby is not null && !isFresh)
         {
-            // The model cannot say what an old standby holds after it has merged two histories.
-            await (isFresh ? standby.VerifyAsync() : Standby.CreateAsync(world));
+            // The model cannot say what an old standby holds after it has merged two histories. The snapshot's key for it may also have
+            // been revoked, and lifecycle rules wait for a version that cannot be replicated.
+            await Standby.CreateAsync(world);
+        }
+
+        await LifecycleModel.CatchUpAsync(world);
+        if (world.Standby is { } standby && isFresh)
+        {
+            await standby.VerifyAsync();
         }
     }
 
