@@ -48,6 +48,9 @@ internal sealed record LifetimePlan(int Seed, Layout Layout, Features Features, 
     /// <summary>A standby that never takes over has one disk, which costs the least. Dropping steps does not change it.</summary>
     public Layout StandbyLayout { get; private init; }
 
+    /// <summary>True to leave out the final check and deletion.</summary>
+    public bool SkipsEnd { get; init; }
+
     public string Name => IsTour ? $"tour {Seed}" : $"seed {Seed}";
 
     /// <summary>Only the seeds that leave 3 when divided by 4 need PostgreSQL.</summary>

@@ -36,9 +36,12 @@ internal static class LifetimeRun
             }
 
             current = null;
-            phase = "end";
-            world.Note("== end");
-            await MeasureAsync(() => EndAsync(world));
+            if (!plan.SkipsEnd)
+            {
+                phase = "end";
+                world.Note("== end");
+                await MeasureAsync(() => EndAsync(world));
+            }
         }
         catch (Exception e)
         {
@@ -70,43 +73,6 @@ internal static class LifetimeRun
                 ? new LifetimeFailure(plan, current, $"{phase}: expected that {broken.Claim}", error.Message, log)
                 : new LifetimeFailure(plan, current, $"{phase}: {error.GetType().Name}", error.ToString(), log);
         }
-    }
-
-    /// <summary>Drops ever smaller groups of steps while the run still fails for the same cause, until the time is up.</summary>
-    public static async Task<LifetimeFailure> ShrinkAsync(
-        LifetimeFailure failure,
-        Func<LifetimePlan, Task<LifetimeFailure?>> run,
-        Func<bool> hasTime
-    )
-    {
-        for (var size = Math.Max(1, StepsOf(failure).Count / 2); size > 0; size /= 2)
-        {
-            for (var start = 0; start < StepsOf(failure).Count && hasTime(); )
-            {
-                var steps = StepsOf(failure);
-                var dropped = steps.Skip(start).Take(size).Where(step => step != failure.Step).ToList();
-                if (
-                    dropped.Count > 0
-                    && await run(failure.Plan with { Steps = [.. steps.Except(dropped)] }) is { } smaller
-                    && smaller.Cause == failure.Cause
-                )
-                {
-                    failure = smaller;
-                }
-                else
-                {
-                    start += size;
-                }
-            }
-        }
-
-        return failure with
-        {
-            Plan = failure.Plan with { Steps = StepsOf(failure) },
-        };
-
-        static List<Step> StepsOf(LifetimeFailure failed) =>
-            [.. failed.Plan.Steps.Where(step => failed.Step is null || step.Number <= failed.Step.Number)];
     }
 
     private static async Task SetUpAsync(World world)

@@ -53,7 +53,7 @@ public sealed class LifetimeTests(ITestOutputHelper output)
         var plan = LifetimePlan.Draw(0);
         Step[] culprits = [plan.Steps[17], plan.Steps[90], plan.Steps[150]];
 
-        var smallest = await LifetimeRun.ShrinkAsync(
+        var smallest = await Shrinker.ShrinkAsync(
             Run(plan)!,
             candidate => Task.FromResult(Run(candidate)),
             () => true

@@ -207,7 +207,7 @@ internal sealed class LifetimeWorker
         {
             var started = Stopwatch.GetTimestamp();
             var limit = TimeSpan.FromSeconds(parsed.GetValue(_shrink) ?? 60);
-            var smallest = await LifetimeRun.ShrinkAsync(
+            var smallest = await Shrinker.ShrinkAsync(
                 group.MinBy(failure => failure.Step?.Number ?? int.MaxValue)!,
                 plan => LifetimeRun.RunAsync(plan, options, new Coverage()),
                 () => Stopwatch.GetElapsedTime(started) < limit && !options.Interruption.IsCancellationRequested
