@@ -53,11 +53,7 @@ public sealed class LifetimeTests(ITestOutputHelper output)
         var plan = LifetimePlan.Draw(0);
         Step[] culprits = [plan.Steps[17], plan.Steps[90], plan.Steps[150]];
 
-        var smallest = await Shrinker.ShrinkAsync(
-            Run(plan)!,
-            candidate => Task.FromResult(Run(candidate)),
-            () => true
-        );
+        var smallest = await Shrinker.ShrinkAsync(Run(plan)!, candidate => Task.FromResult(Run(candidate)), () => true);
 
         smallest.Plan.Steps.ShouldBe(culprits);
         LifetimeWorker.ReplayOf(smallest.Plan).ShouldBe("lifetime 0 --steps 200 --only 17,90,150");
