@@ -29,7 +29,7 @@ public sealed class MinioClientTests(MinioModeFixture fixture) : IClassFixture<M
             mc event rm "${rule[@]}"
             test -z "$(mc event ls store/files)"
             "$client" watch --json store/files > watched &
-            trap 'kill $!' EXIT
+            trap 'kill $! || true' EXIT # The watcher may have ended with its bucket.
             echo text > file
             until grep -q 'files/a b' watched; do kill -0 $!; mc cp --quiet --tags 'color=dark red' file 'store/files/a b'; done
             mc cp --quiet file store/files/plain
