@@ -13,6 +13,7 @@ using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Layout;
 using BleepStore.Storage.Pool.Repair;
 using BleepStore.Storage.Pool.Status;
+using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Admin.Disks;
 
@@ -30,11 +31,15 @@ internal sealed class DiskReporter(
 
     /// <summary>Tests the disks and compares their shards with the metadata, and then describes them. The duration grows with the store.</summary>
     public ValueTask<DisksView> VerifyAsync(CancellationToken cancellationToken) =>
-        VerifyAsync(inventory => inventory.RecheckAsync(cancellationToken), cancellationToken);
+        VerifyAsync(testsWrites: true, inventory => inventory.RecheckAsync(cancellationToken), cancellationToken);
 
-    /// <summary>Like <see cref="VerifyAsync(CancellationToken)"/>, but relies on the previous comparison if a new one would be slow.</summary>
+    /// <summary>Like <see cref="VerifyAsync(CancellationToken)"/>, but writes no test file, and skips a comparison that would be slow.</summary>
     public ValueTask<DisksView> VerifyQuicklyAsync(CancellationToken cancellationToken) =>
-        VerifyAsync(inventory => inventory.RecheckIfQuickAsync(cancellationToken), cancellationToken);
+        VerifyAsync(
+            testsWrites: false,
+            inventory => inventory.RecheckIfQuickAsync(cancellationToken),
+            cancellationToken
+        );
 
     public async ValueTask<DisksView> ReadAsync(CancellationToken cancellationToken)
     {
@@ -218,6 +223,7 @@ internal sealed class DiskReporter(
     }
 
     private async ValueTask<DisksView> VerifyAsync(
+        bool testsWrites,
         Func<ShardInventory, Task> recheck,
         CancellationToken cancellationToken
     )
@@ -228,7 +234,7 @@ internal sealed class DiskReporter(
             try
             {
                 problems.AddRange(
-                    (await disks.RefreshAsync(testsWrites: true, cancellationToken)).Select(path =>
+                    (await disks.RefreshAsync(testsWrites, cancellationToken)).Select(path =>
                         StatusKinds.DiskUnusable.Create($"{path} does not respond.")
                     )
                 );
@@ -275,17 +281,20 @@ internal sealed class DiskReporter(
                 ),
             ];
 
-    private DiskView Describe(DiskReport disk) =>
-        Describe(
-            disk.Id.ToString(),
-            NameOf(disk.State),
-            disk.Status,
+    private DiskView Describe(DiskReport disk)
+    {
+        var isSafeToRemove =
             disk.State == DiskState.Drained
-                && (
-                    snapshots is null
-                    || (snapshots.Latest is { IsComplete: true } latest && latest.Drained.Contains(disk.Id))
-                )
-        );
+            && (
+                snapshots is null
+                || (snapshots.Latest is { IsComplete: true } latest && latest.Drained.Contains(disk.Id))
+            );
+        var local = store.Disks?.Disks.OfType<LocalDisk>().FirstOrDefault(own => own.Id == disk.Id);
+        return Describe(disk.Id.ToString(), NameOf(disk.State), disk.Status, isSafeToRemove) with
+        {
+            AnsweredAt = local?.Session?.Health.AnsweredAt,
+        };
+    }
 
     private (string? Zone, bool IsUp)[] ListVoters()
     {
@@ -352,6 +361,9 @@ internal sealed class DiskReporter(
             total,
             free,
             SafeToRemove: false
-        );
+        )
+        {
+            AnsweredAt = (store.Storage.Primary() as SingleDisk)?.Health.AnsweredAt,
+        };
     }
 }

@@ -79,6 +79,9 @@ internal sealed record DiskView(
 
     public long? ChecksumErrors { get; init; }
 
+    /// <summary>When the disk last completed a sync. Null if it has not, or if it is not an open disk of the server that responds.</summary>
+    public DateTimeOffset? AnsweredAt { get; init; }
+
     /// <summary>A warning for the operator, or null. It is set only in the response to a request that changes the disk.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Warning { get; init; }

@@ -78,6 +78,11 @@ internal static class DiskTable
             lines.Add($"Checked:     {Time(checkedAt)}");
         }
 
+        if (view.Disks.Min(disk => disk.AnsweredAt) is { } answeredAt)
+        {
+            lines.Add($"Answered:    {Time(answeredAt)} or later, by each open disk of this server");
+        }
+
         if (view.Repair is { } repair)
         {
             lines.Add($"Repair:      {Describe(repair)}");

@@ -13,6 +13,7 @@ using BleepStore.Storage.Gcp;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Local.Packs;
 using BleepStore.Storage.Memory;
+using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Sqlite;
 using BleepStore.Transfer.Backups.Targets;
 
@@ -49,8 +50,10 @@ internal abstract class StorageFactory : IAsyncDisposable
     ) =>
         options.Backend switch
         {
-            StorageBackend.Local => new Local(
-                StorageRoot.Open(new PhysicalFileSystem(), options.LocalRoot),
+            StorageBackend.Local => Local.Open(
+                new PhysicalFileSystem(),
+                options.LocalRoot,
+                mayWrite: true,
                 environment,
                 new PackOptions { Threshold = (int)options.LocalPackThreshold }
             ),
@@ -72,12 +75,9 @@ internal abstract class StorageFactory : IAsyncDisposable
             return await AcquireGatewayAsync(options, mayRepair, environment, cancellationToken);
         }
 
-        var root = mayRepair
-            ? StorageRoot.Open(new PhysicalFileSystem(), options.LocalRoot)
-            : StorageRoot.Inspect(new PhysicalFileSystem(), options.LocalRoot);
         // Packs are files that hold many small blobs. Turn off pack compaction, so that nothing except a requested repair writes to the
         // storage.
-        return new Local(root, environment, PackOptions.Off);
+        return Local.Open(new PhysicalFileSystem(), options.LocalRoot, mayRepair, environment, PackOptions.Off);
     }
 
     /// <summary>Acquires the location of a tier. A directory gets no packs, so that nothing writes to it in the background.</summary>
@@ -95,11 +95,7 @@ internal abstract class StorageFactory : IAsyncDisposable
         }
 
         var files = new PhysicalFileSystem(fatalErrors);
-        return new Local(
-            mayWrite ? StorageRoot.Open(files, options.LocalRoot) : StorageRoot.Inspect(files, options.LocalRoot),
-            environment,
-            PackOptions.Off
-        );
+        return Local.Open(files, options.LocalRoot, mayWrite, environment, PackOptions.Off);
     }
 
     /// <summary>Reads the identity of storage that this process may be using. Locks and changes nothing. The result is not meant to be opened.</summary>
@@ -330,7 +326,12 @@ internal abstract class StorageFactory : IAsyncDisposable
         }
     }
 
-    private sealed class Local(StorageRoot root, HostEnvironmentValues environment, PackOptions packs) : StorageFactory
+    private sealed class Local(
+        StorageRoot root,
+        DiskHealth health,
+        HostEnvironmentValues environment,
+        PackOptions packs
+    ) : StorageFactory
     {
         private bool _isOpened;
 
@@ -341,6 +342,20 @@ internal abstract class StorageFactory : IAsyncDisposable
         public override uint HighestBoot => root.HighestBoot;
 
         public override IOwnerFile OwnerFile => new LocalOwnerFile(root);
+
+        public static Local Open(
+            IFileSystem files,
+            string path,
+            bool mayWrite,
+            HostEnvironmentValues environment,
+            PackOptions packs
+        )
+        {
+            var health = new DiskHealth(new DiskErrorCounter()) { IsProbed = false };
+            var watched = new WatchedFileSystem(files, health, path, id: null);
+            var root = mayWrite ? StorageRoot.Open(watched, path) : StorageRoot.Inspect(watched, path);
+            return new Local(root, health, environment, packs);
+        }
 
         public override ValueTask ClaimAsync(string storeId, uint boot, CancellationToken cancellationToken)
         {
@@ -360,7 +375,7 @@ internal abstract class StorageFactory : IAsyncDisposable
                 environment.Time
             );
             _isOpened = true;
-            return ValueTask.FromResult<IObjectStorage>(storage);
+            return ValueTask.FromResult<IObjectStorage>(new SingleDisk(storage, root, health));
         }
 
         public override ValueTask DisposeAsync()

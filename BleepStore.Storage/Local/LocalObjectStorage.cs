@@ -249,7 +249,10 @@ public sealed class LocalObjectStorage : IObjectStorage
     }
 
     /// <inheritdoc/>
-    /// <remarks>Writes, syncs and deletes a small file. The check succeeds on a full disk, because reads and deletes still work.</remarks>
+    /// <remarks>
+    /// Writes, syncs and deletes a small file, so a server calls this only after an error. The check succeeds on a full disk, because reads
+    /// and deletes still work.
+    /// </remarks>
     public async ValueTask CheckHealthAsync(CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();

@@ -29,6 +29,7 @@ public sealed class StorageRoot : IDisposable
         Temporary = System.IO.Path.Join(path, TemporaryDirectory);
         Multipart = System.IO.Path.Join(path, MultipartDirectory);
         Packs = System.IO.Path.Join(path, PackDirectory);
+        Presence = new RootPresence(path);
     }
 
     /// <summary>Absolute path of the directory.</summary>
@@ -53,6 +54,8 @@ public sealed class StorageRoot : IDisposable
     public uint? Boot { get; private set; }
 
     internal IFileSystem FileSystem { get; }
+
+    internal RootPresence Presence { get; }
 
     /// <summary>
     /// The counter that numbers the packs created in this boot (server run). A pack is a file that holds many small blobs. If the root is

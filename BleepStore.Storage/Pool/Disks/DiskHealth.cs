@@ -4,12 +4,18 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>
-/// Tracks the file system calls on an open disk and decides when the disk has failed. A failed disk stays failed until it is reopened with
-/// a new instance of this class. Thread-safe.
+/// Tracks the file system calls on an open disk, which are the only evidence of its health (ADR 74), and decides when the disk has failed.
+/// A failed disk stays failed until it is reopened with a new instance of this class. Thread-safe.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The token source has no timer or wait handle.")]
 internal sealed class DiskHealth(DiskErrorCounter errors)
 {
+    /// <summary>The <see cref="Silence"/> at which a disk counts as hung. It leaves time for a hard disk to spin up.</summary>
+    public const int StallSeconds = 30;
+
+    /// <summary>The time without use after which a disk is left alone.</summary>
+    public const int IdleSeconds = 10;
+
     private const int MaxConsecutiveWriteErrors = 3;
     private const int NotFound = 2;
     private const int OutOfMemory = 12;
@@ -23,16 +29,23 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
     private readonly CancellationTokenSource _failed = new();
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    // The start time of each running call, oldest first. Time is measured as the number of probes (periodic health checks) so far.
-    // A clock would keep running while the process is suspended, which would make a healthy disk appear hung.
+    // The start time of each running call, oldest first.
     private readonly LinkedList<long> _calls = new();
     private long _probes;
+    private long _syncedAt;
+    private long _usedAt;
+    private DateTimeOffset? _answeredAt;
     private int _writeErrors;
-    private volatile bool _isWriteDenied;
+    private bool _hasUntestedError;
     private volatile string? _problem;
     private volatile string? _writeProblem;
 
     public DiskErrorCounter Errors => errors;
+
+    /// <summary>False for a disk outside a pool. No probe would reopen such a disk, so its errors never make it reject calls.</summary>
+    public bool IsProbed { get; init; } = true;
+
+    public TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>The reason for the failure, or null while the disk works.</summary>
     public string? Problem => _problem;
@@ -47,13 +60,40 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
     /// <summary>True if the disk failed because it returned errors. False if it was unmounted or stopped responding.</summary>
     public bool HasIoErrors { get; private set; }
 
-    /// <summary>True if a write has failed since the last successful sync.</summary>
-    public bool IsSuspect => Volatile.Read(ref _writeErrors) > 0 || _isWriteDenied;
+    /// <summary>The seconds for which a call has been waiting while no sync has completed. A disk that completes syncs is only slow.</summary>
+    public long Silence
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _calls.First is { } oldest ? Now - Math.Max(oldest.Value, _syncedAt) : 0;
+            }
+        }
+    }
+
+    /// <summary>When a sync last completed, or null. A read proves nothing, because the page cache may have served it.</summary>
+    public DateTimeOffset? AnsweredAt
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _answeredAt;
+            }
+        }
+    }
+
+    /// <summary>True if the disk has not been used lately. Periodic checks must then neither read nor write it, so that it can spin down.</summary>
+    public bool IsIdle => Now - Volatile.Read(ref _usedAt) >= IdleSeconds;
 
     public CancellationToken Failed => _failed.Token;
 
     /// <summary>Completes when the disk has failed and its last call has returned.</summary>
     public Task Stopped => _stopped.Task;
+
+    // In a pool, each probe counts as a second. A clock would keep running while the process is suspended, and so fail a healthy disk.
+    private long Now => IsProbed ? Volatile.Read(ref _probes) : (long)Time.GetElapsedTime(0).TotalSeconds;
 
     /// <summary>Returns true for an error that says nothing about the disk, such as running out of file descriptors.</summary>
     public static bool IsProcessError(Exception exception) =>
@@ -71,24 +111,39 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
     {
         lock (_lock)
         {
-            return _problem is null ? new Call(this, _calls.AddLast(_probes)) : null;
+            return _problem is null ? new Call(this, _calls.AddLast(Now)) : null;
         }
     }
 
-    /// <summary>Counts a probe (a periodic health check). Returns the age of the oldest running call in probe intervals.</summary>
+    /// <summary>Counts a probe (a periodic health check). Returns the <see cref="Silence"/>.</summary>
     public long CountProbe()
     {
-        lock (_lock)
-        {
-            _probes++;
-            return _probes - (_calls.First?.Value ?? _probes);
-        }
+        Interlocked.Increment(ref _probes);
+        return Silence;
     }
 
+    /// <summary>Returns true if a call has failed since this method last returned. The caller must then test the disk with a write.</summary>
+    public bool TakeUntestedError() => Interlocked.Exchange(ref _hasUntestedError, false);
+
+    /// <summary>Ends <see cref="IsIdle"/>. Periodic checks must not call this, or they would keep each other running.</summary>
+    public void RecordUse() => Volatile.Write(ref _usedAt, Now);
+
+    /// <summary>Records that a file was synced.</summary>
     public void RecordSync()
     {
         _writeErrors = 0;
-        _isWriteDenied = false;
+        RecordAnswer();
+    }
+
+    /// <summary>Records that a file or a directory was synced.</summary>
+    public void RecordAnswer()
+    {
+        RecordUse();
+        lock (_lock)
+        {
+            _syncedAt = Now;
+            _answeredAt = Time.GetUtcNow();
+        }
     }
 
     public void RecordReadError(Exception exception)
@@ -96,12 +151,18 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
         if (IsDiskError(exception) && exception is not DirectoryNotFoundException)
         {
             errors.AddRead();
+            Volatile.Write(ref _hasUntestedError, true);
         }
     }
 
     public void RecordWriteError(Exception exception)
     {
-        if (_writeProblem is not null || !IsDiskError(exception))
+        if (exception is StorageFullException || IsDiskError(exception))
+        {
+            Volatile.Write(ref _hasUntestedError, true);
+        }
+
+        if (!IsProbed || _writeProblem is not null || !IsDiskError(exception))
         {
             return;
         }
@@ -117,9 +178,10 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
         if (exception is UnauthorizedAccessException)
         {
             // The next probe finds out whether the whole disk is read-only. The disk keeps serving reads either way.
-            _isWriteDenied = true;
+            return;
         }
-        else if (exception is DurabilityLostException)
+
+        if (exception is DurabilityLostException)
         {
             Fail($"{exception.Message}.", hasIoErrors: true);
         }

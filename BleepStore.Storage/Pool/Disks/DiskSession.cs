@@ -17,13 +17,11 @@ internal sealed class DiskSession
 {
     private const int MaxThreads = 16;
     private const int MaxQueuedCalls = 4096;
-    private const int ProbesPerWriteTest = 30;
     private const int ProbesPerRecoveryTest = 5;
 
     private readonly SyncThreads _threads = new(MaxThreads);
     private readonly LocalDiskSettings _settings;
     private readonly Lazy<Task> _closed;
-    private readonly (ulong Device, ulong Inode)? _lockFile;
     private volatile bool _isOutOfSpace;
     private int _queued;
     private long _temporaryFiles;
@@ -45,7 +43,6 @@ internal sealed class DiskSession
         Space = space;
         _settings = settings;
         Generation = new DiskGeneration(root);
-        _lockFile = IdentifyLockFile();
         Measure();
         if (MayWrite)
         {
@@ -207,28 +204,30 @@ internal sealed class DiskSession
 
     /// <summary>
     /// Measures the disk's free space. Marks the disk as failed if it was unmounted, was exchanged for a copy or returns errors, and as
-    /// read-only if it denies writes. Blocks the calling thread.
+    /// read-only if it denies writes. Does not wake an idle disk that shows no sign of trouble. Blocks the calling thread.
     /// </summary>
+    /// <param name="testsWrites">True to write to the disk even if no call has failed.</param>
     public void Probe(bool testsWrites = false)
     {
         try
         {
-            Files.RequireMounted();
-            if (IdentifyLockFile() != _lockFile || DiskGeneration.Read(Files, Root.Path) < Generation.Value)
+            var needsTest = MayWrite && (Health.TakeUntestedError() || testsWrites || MayRejectWrites());
+            var mayWake = needsTest || !Health.IsIdle;
+            if (FindAbsence(mayWake) is { } absence)
             {
-                // The open files belong to the earlier contents. Reopening the disk also checks it for lost shards.
-                Health.Fail("The directory now holds another copy of the disk, which is being opened.");
+                Health.Fail(absence);
                 return;
             }
 
             Measure();
-            if (MayWrite)
+            if (mayWake && MayWrite)
             {
                 Generation.Advance(NextTemporaryPath);
-                if (++_probes % ProbesPerWriteTest == 0 || Health.IsSuspect || _isOutOfSpace || testsWrites)
-                {
-                    TestWrite();
-                }
+            }
+
+            if (needsTest)
+            {
+                TestWrite();
             }
         }
         catch (UnauthorizedAccessException e) when (MayWrite)
@@ -316,8 +315,29 @@ internal sealed class DiskSession
         calls();
     }
 
-    private (ulong Device, ulong Inode)? IdentifyLockFile() =>
-        Files.Watch(() => LinuxCalls.Identify(Path.Join(Root.Path, StorageRoot.LockFileName)));
+    private bool MayRejectWrites() => _isOutOfSpace || Files.Watch(() => Root.Presence.DeniesWrites);
+
+    /// <summary>Returns the reason why the directory no longer holds the disk that was opened, or null.</summary>
+    /// <param name="mayWake">False to read no file as long as the directory appears to be in place.</param>
+    private string? FindAbsence(bool mayWake)
+    {
+        if (!Root.Presence.HasDevice)
+        {
+            return "The operating system no longer lists the drive. Check its cables and the kernel log.";
+        }
+
+        var isMounted = Files.Watch(() => Root.Presence.IsMounted);
+        if (isMounted && !mayWake)
+        {
+            return null;
+        }
+
+        // The open files of an exchanged disk belong to the earlier contents. Reopening the disk also checks it for lost shards.
+        Files.RequireMounted();
+        return isMounted && DiskGeneration.Read(Files, Root.Path) >= Generation.Value
+            ? null
+            : "The directory now holds another copy of the disk, which is being opened.";
+    }
 
     private void Measure()
     {

@@ -68,6 +68,9 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
         if (Session?.Generation is { } current && current.Value == generation)
         {
             current.MarkChecked(recorded);
+
+            // The generation of an idle disk does not advance.
+            Session?.Health.RecordUse();
         }
     }
 
@@ -147,14 +150,9 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
         ArgumentOutOfRangeException.ThrowIfNegative(length);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(length, shard.Length - offset);
         cancellationToken.ThrowIfCancellationRequested();
-        return await DiskReadStream.OpenAsync(
-            GetSession(),
-            ToBlob(shard),
-            offset,
-            length,
-            _damagedLinks,
-            cancellationToken
-        );
+        var session = GetSession();
+        session.Health.RecordUse();
+        return await DiskReadStream.OpenAsync(session, ToBlob(shard), offset, length, _damagedLinks, cancellationToken);
     }
 
     public async ValueTask<ShardState> VerifyAsync(Shard shard, CancellationToken cancellationToken)

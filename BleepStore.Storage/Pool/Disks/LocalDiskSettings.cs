@@ -58,9 +58,9 @@ internal sealed record LocalDiskSettings(ImmutableArray<string> Directories, str
     public TimeSpan ProbeInterval { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// A disk is taken offline if one of its file calls has not returned after this many probes (periodic health checks).
+    /// A disk is taken offline if a file call has not returned, and no sync has completed, for this many probes (periodic health checks).
     /// </summary>
-    public int StallProbes { get; init; } = 30;
+    public int StallProbes { get; init; } = DiskHealth.StallSeconds;
 
     /// <summary>How long to wait for a directory to respond during startup, shutdown or an operator's command.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(20);

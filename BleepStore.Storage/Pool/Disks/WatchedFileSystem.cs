@@ -7,7 +7,8 @@ namespace BleepStore.Storage.Pool.Disks;
 /// has failed.
 /// </summary>
 /// <param name="root">The disk's directory.</param>
-internal sealed class WatchedFileSystem(IFileSystem inner, DiskHealth health, string root, DiskId id) : IFileSystem
+/// <param name="id">Null for a disk outside a pool, which has no identity for <see cref="RequireMounted"/> to check.</param>
+internal sealed class WatchedFileSystem(IFileSystem inner, DiskHealth health, string root, DiskId? id) : IFileSystem
 {
     /// <summary>Checks that the directory still holds this disk, and marks the disk as failed otherwise.</summary>
     /// <exception cref="StorageUnavailableException">The disk was unmounted, or its identity cannot be read.</exception>
@@ -15,7 +16,7 @@ internal sealed class WatchedFileSystem(IFileSystem inner, DiskHealth health, st
     {
         try
         {
-            if (DiskIdentity.Read(this, root)?.Id == id)
+            if (id is null || DiskIdentity.Read(this, root)?.Id == id)
             {
                 return;
             }
@@ -205,7 +206,11 @@ internal sealed class WatchedFileSystem(IFileSystem inner, DiskHealth health, st
 
     private sealed class WatchedDirectory(IStorageDirectory directory, DiskHealth health) : IStorageDirectory
     {
-        public void Sync() => Change(health, directory.Sync);
+        public void Sync()
+        {
+            Change(health, directory.Sync);
+            health.RecordAnswer();
+        }
 
         public void Dispose() => directory.Dispose();
     }

@@ -150,6 +150,7 @@ public sealed class LocalDiskTests : DiskContract
     public async Task A_disk_that_cannot_create_files_is_full_although_it_has_free_space()
     {
         Rig.FilesOf("d").Intercept = operation => operation == FileOperation.Create ? DiskErrors.Full() : null;
+        await Should.ThrowAsync<StorageFullException>(() => WriteAsync(Separate));
         await Rig.ProbeUntilAsync(() => Disk.Status.IsFull);
 
         Rig.FilesOf("d").Intercept = null;
@@ -201,6 +202,69 @@ public sealed class LocalDiskTests : DiskContract
         buffer.ShouldBe(new byte[Frame]);
         onThreadPool.ShouldBeFalse();
         (await Disk.ListAsync(Token).ToListAsync(Token)).ShouldBe([shard]);
+    }
+
+    [Fact]
+    public async Task A_disk_that_completes_other_writes_is_slow_but_not_hung()
+    {
+        var shard = await WriteAsync(Separate);
+        using var resume = new ManualResetEventSlim();
+        var reads = 0;
+        Rig.FilesOf("d").Intercept = operation =>
+        {
+            if (operation == FileOperation.Read && Interlocked.Increment(ref reads) == 1)
+            {
+                resume.Wait(TestTimeout.Limit, CancellationToken.None);
+            }
+
+            return null;
+        };
+        var slow = ReadAsync(shard, 0, 1);
+        await TestTimeout.UntilAsync(() => Volatile.Read(ref reads) > 0);
+
+        for (var round = 0; round < 3; round++)
+        {
+            await WriteAsync(Packed);
+            await ProbeAsync(StallProbes / 2);
+        }
+
+        Disk.Status.IsOnline.ShouldBeTrue();
+        resume.Set();
+        await slow;
+    }
+
+    [Fact]
+    public async Task An_idle_disk_is_left_alone_and_is_still_missed_when_it_is_unmounted()
+    {
+        await WriteAsync(Separate);
+        await ProbeAsync(DiskHealth.IdleSeconds);
+        var calls = 0;
+        Rig.FilesOf("d").Intercept = _ =>
+        {
+            Interlocked.Increment(ref calls);
+            return null;
+        };
+
+        await ProbeAsync(4 * StallProbes);
+
+        calls.ShouldBe(0);
+        Rig.Unmount("d");
+        await Rig.Set.ProbeAsync();
+        Disk.Status.Problem.ShouldNotBeNull().ShouldContain("disk.json");
+    }
+
+    [Fact]
+    public async Task A_read_error_makes_the_next_probe_test_the_disk()
+    {
+        var shard = await WriteAsync(Separate);
+        await ProbeAsync(DiskHealth.IdleSeconds);
+        Rig.FilesOf("d").Fail(FileOperation.Read, 1, DiskErrors.Input);
+        Rig.FilesOf("d").Intercept = operation => operation == FileOperation.Write ? DiskErrors.Input() : null;
+
+        (await Disk.VerifyAsync(shard, Token)).ShouldBe(ShardState.Corrupt);
+        await Rig.Set.ProbeAsync();
+
+        Disk.Status.IsWritable.ShouldBeFalse();
     }
 
     [Fact]
@@ -323,4 +387,12 @@ public sealed class LocalDiskTests : DiskContract
     }
 
     private protected override ValueTask<IDisk> ConnectAsync() => ValueTask.FromResult<IDisk>(Rig["d"]);
+
+    private async Task ProbeAsync(int count)
+    {
+        for (var probe = 0; probe < count; probe++)
+        {
+            await Rig.Set.ProbeAsync();
+        }
+    }
 }

@@ -86,6 +86,8 @@ public sealed class PoolServerTests : IDisposable
             };
         if (fault == "full")
         {
+            // A disk is tested only on request or after an error.
+            await server.Services.GetRequiredService<LocalDiskSet>().RefreshAsync(testsWrites: true, Token);
             await TestTimeout.UntilAsync(async () =>
                 (await pool.RefreshStatusAsync(Token)).Disks.Any(disk => disk.Status.IsFull)
             );

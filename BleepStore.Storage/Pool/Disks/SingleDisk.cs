@@ -1,0 +1,145 @@
+using BleepStore.Storage.FileSystem;
+using BleepStore.Storage.Local;
+
+namespace BleepStore.Storage.Pool.Disks;
+
+/// <summary>
+/// The directory of a store without a pool, or of a local tier. Its health comes from its real calls, like that of a pool's disk (ADR 74).
+/// Unlike such a disk, it keeps accepting calls after an error, because no other disk could serve them.
+/// </summary>
+/// <param name="storage">The blobs in <paramref name="root"/>. This instance owns them.</param>
+/// <param name="health">Must watch the file system of <paramref name="root"/>, and must not be <see cref="DiskHealth.IsProbed"/>.</param>
+internal sealed class SingleDisk(LocalObjectStorage storage, StorageRoot root, DiskHealth health) : IObjectStorage
+{
+    // Shorter than the timeout of a health check, so that a slow probe does not count as a failure.
+    private static readonly TimeSpan ProbeWait = TimeSpan.FromSeconds(1.5);
+
+    private readonly Lock _lock = new();
+    private readonly SyncThreads _thread = new(maximum: 1);
+    private Task _probe = Task.CompletedTask;
+    private volatile string? _absence;
+    private volatile string? _testError;
+
+    public DiskHealth Health => health;
+
+    /// <summary>True if the disk is in place and <see cref="DiskHealth.IsIdle"/>.</summary>
+    public bool IsIdle => health.IsIdle && root.Presence.IsMounted;
+
+    public string Name => storage.Name;
+
+    public bool IsDurable => storage.IsDurable;
+
+    public long? FreeBytes => storage.FreeBytes;
+
+    public ValueTask<StoredBlob> WriteAsync(
+        BlobAddress address,
+        Stream content,
+        long? length,
+        CancellationToken cancellationToken
+    ) => storage.WriteAsync(address, content, length, cancellationToken);
+
+    public ValueTask<Stream?> OpenAsync(
+        StoredBlob blob,
+        long offset,
+        long length,
+        CancellationToken cancellationToken
+    ) => storage.OpenAsync(blob, offset, length, cancellationToken);
+
+    public ValueTask<StoredBlob> CopyAsync(
+        StoredBlob source,
+        long offset,
+        long length,
+        BlobAddress address,
+        CancellationToken cancellationToken
+    ) => storage.CopyAsync(source, offset, length, address, cancellationToken);
+
+    public bool CanLink(StoredBlob source) => storage.CanLink(source);
+
+    public ValueTask<StoredBlob?> TryLinkAsync(StoredBlob source, BlobId id, CancellationToken cancellationToken) =>
+        storage.TryLinkAsync(source, id, cancellationToken);
+
+    public ValueTask DeleteAsync(StoredBlob blob, CancellationToken cancellationToken) =>
+        storage.DeleteAsync(blob, cancellationToken);
+
+    public IAsyncEnumerable<StoredBlob> ListAsync(CancellationToken cancellationToken) =>
+        storage.ListAsync(cancellationToken);
+
+    /// <inheritdoc/>
+    /// <remarks>Touches the disk only after an error. While a probe is slow, the result of the previous one stands.</remarks>
+    public async ValueTask CheckHealthAsync(CancellationToken cancellationToken)
+    {
+        if (health.Silence >= DiskHealth.StallSeconds)
+        {
+            throw new IOException($"{root.Path} has not responded for {DiskHealth.StallSeconds} seconds.");
+        }
+
+        await JoinProbeAsync()
+            .WaitAsync(ProbeWait, TimeProvider.System, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellationToken.ThrowIfCancellationRequested();
+        if ((_absence ?? _testError) is { } problem)
+        {
+            throw new IOException(problem);
+        }
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        _thread.Dispose();
+        return storage.DisposeAsync();
+    }
+
+    private Task JoinProbeAsync()
+    {
+        lock (_lock)
+        {
+            if (_probe.IsCompleted)
+            {
+                _probe = ProbeAsync();
+            }
+
+            return _probe;
+        }
+    }
+
+    private async Task ProbeAsync()
+    {
+        try
+        {
+            var needsTest = false;
+            await _thread.RunAsync(disk => needsTest = disk.Examine(), this);
+            if (needsTest)
+            {
+                // A test that fails is itself an untested error, so the next probe repeats it.
+                await storage.CheckHealthAsync(CancellationToken.None);
+            }
+
+            _testError = null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ObjectDisposedException)
+        {
+            _testError = e.Message;
+        }
+    }
+
+    /// <summary>Checks that the disk is in place. Returns true if it must also be tested with a write. Blocks the calling thread.</summary>
+    private bool Examine()
+    {
+        using var call = health.Enter();
+        _absence = FindAbsence();
+        return _absence is null && (health.TakeUntestedError() || (!root.IsReadOnly && root.Presence.DeniesWrites));
+    }
+
+    private string? FindAbsence()
+    {
+        if (!root.Presence.HasDevice)
+        {
+            return $"The operating system no longer lists the drive of {root.Path}. Check its cables and the kernel log.";
+        }
+
+        return root.Presence.IsMounted
+            ? null
+            : $"{root.Path} no longer holds the {StorageRoot.LockFileName} that this server has locked. Check that the disk is mounted. "
+                + "If the directory was replaced, restart the server.";
+    }
+}

@@ -1,0 +1,166 @@
+using BleepStore.Storage;
+using BleepStore.Storage.FileSystem;
+using BleepStore.Storage.Local;
+using BleepStore.Storage.Pool.Disks;
+
+namespace BleepStore.Tests.Storage.Pool;
+
+/// <summary>The health of a disk outside a pool comes from its real calls.</summary>
+public sealed class SingleDiskTests : IAsyncDisposable
+{
+    private const int Length = 1000;
+
+    private readonly TemporaryDirectory _directory = new();
+    private readonly FakeTimeProvider _time = new();
+    private readonly BlobIdSource _ids = new(0, 1);
+    private readonly ManualResetEventSlim _resume = new();
+    private readonly FaultyFileSystem _files;
+    private readonly SingleDisk _disk;
+
+    public SingleDiskTests()
+    {
+        var errors = new RecordingFatalErrors();
+        var health = new DiskHealth(new DiskErrorCounter()) { IsProbed = false, Time = _time };
+        _files = new FaultyFileSystem(new PhysicalFileSystem(errors), errors);
+        var root = StorageRoot.Open(new WatchedFileSystem(_files, health, Root, id: null), Root);
+        root.Claim(LocalDiskRig.StoreId, boot: 1);
+        _disk = new SingleDisk(new LocalObjectStorage(root), root, health);
+    }
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    private static TimeSpan StallLimit => TimeSpan.FromSeconds(DiskHealth.StallSeconds);
+
+    private string Root => _directory.Join("objects");
+
+    public async ValueTask DisposeAsync()
+    {
+        _resume.Set();
+        await _disk.DisposeAsync();
+        _resume.Dispose();
+        _directory.Dispose();
+    }
+
+    [Fact]
+    public async Task A_health_check_neither_reads_nor_writes()
+    {
+        await WriteAsync();
+        var written = _time.GetUtcNow();
+        _time.Advance(TimeSpan.FromHours(1));
+        _files.ResetCounts();
+
+        (await FindProblemAsync()).ShouldBeNull();
+
+        Enum.GetValues<FileOperation>().Sum(operation => _files.Count(operation)).ShouldBe(0);
+        _disk.Health.AnsweredAt.ShouldBe(written);
+        _disk.IsIdle.ShouldBeTrue();
+    }
+
+    [Fact]
+    public async Task A_call_that_hangs_fails_the_check_until_it_returns()
+    {
+        var hung = await StartBlockedWriteAsync();
+        _time.Advance(StallLimit - TimeSpan.FromSeconds(1));
+        (await FindProblemAsync()).ShouldBeNull();
+
+        _time.Advance(TimeSpan.FromSeconds(1));
+        (await FindProblemAsync()).ShouldNotBeNull().ShouldContain("has not responded");
+
+        _resume.Set();
+        await hung;
+        (await FindProblemAsync()).ShouldBeNull();
+    }
+
+    [Fact]
+    public async Task A_disk_that_completes_other_writes_is_slow_but_healthy()
+    {
+        var slow = await StartBlockedWriteAsync();
+        for (var round = 0; round < 3; round++)
+        {
+            await WriteAsync();
+            _time.Advance(StallLimit / 2);
+            (await FindProblemAsync()).ShouldBeNull();
+        }
+
+        _resume.Set();
+        await slow;
+    }
+
+    [Fact]
+    public async Task Write_errors_fail_the_check_until_a_test_write_succeeds_and_never_stop_reads()
+    {
+        var blob = await WriteAsync();
+        _files.Intercept = operation => operation == FileOperation.Write ? DiskErrors.Input() : null;
+        for (var attempt = 0; attempt < 5; attempt++)
+        {
+            await Should.ThrowAsync<IOException>(WriteAsync);
+        }
+
+        await TestTimeout.UntilAsync(async () => await FindProblemAsync() is not null);
+        (await FindProblemAsync()).ShouldNotBeNull().ShouldContain("Input/output error");
+        await using var content = await _disk.OpenAsync(blob, 0, Length, Token);
+        content.ShouldNotBeNull();
+
+        _files.Intercept = null;
+        await TestTimeout.UntilAsync(async () => await FindProblemAsync() is null);
+    }
+
+    [Fact]
+    public async Task A_full_disk_is_healthy()
+    {
+        _files.Intercept = operation => operation == FileOperation.Write ? DiskErrors.Full() : null;
+        await Should.ThrowAsync<StorageFullException>(WriteAsync);
+
+        (await FindProblemAsync()).ShouldBeNull();
+    }
+
+    [Fact]
+    public async Task An_unmounted_disk_is_reported_and_its_mount_point_stays_empty()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows cannot move a directory with open files.");
+        _time.Advance(TimeSpan.FromHours(1));
+        Directory.Move(Root, Root + ".away");
+        Directory.CreateDirectory(Root);
+
+        await TestTimeout.UntilAsync(async () => await FindProblemAsync() is not null);
+        _disk.IsIdle.ShouldBeFalse();
+
+        Directory.Delete(Root);
+        Directory.Move(Root + ".away", Root);
+        await TestTimeout.UntilAsync(async () => await FindProblemAsync() is null);
+    }
+
+    private Task<StoredBlob> WriteAsync() =>
+        _disk.WriteAsync(new BlobAddress("b", "k", _ids.Next()), new TestSource(Length), Length, Token).AsTask();
+
+    /// <summary>Returns a write whose sync waits for <see cref="_resume"/>.</summary>
+    private async Task<Task<StoredBlob>> StartBlockedWriteAsync()
+    {
+        var syncs = 0;
+        _files.Intercept = operation =>
+        {
+            if (operation == FileOperation.Sync && Interlocked.Increment(ref syncs) == 1)
+            {
+                _resume.Wait(TestTimeout.Limit, CancellationToken.None);
+            }
+
+            return null;
+        };
+        var write = WriteAsync();
+        await TestTimeout.UntilAsync(() => Volatile.Read(ref syncs) > 0);
+        return write;
+    }
+
+    private async Task<string?> FindProblemAsync()
+    {
+        try
+        {
+            await _disk.CheckHealthAsync(Token);
+            return null;
+        }
+        catch (IOException e)
+        {
+            return e.Message;
+        }
+    }
+}
