@@ -60,18 +60,18 @@ internal sealed class BlobWriter : IDisposable
     public long Length => _offset + _filled;
 
     /// <summary>Writes all of <paramref name="content"/> and the trailer. Returns the data length.</summary>
-    public async ValueTask<long> WriteAsync(Stream content, CancellationToken cancellationToken)
+    public async ValueTask<long> WriteAsync(Stream content, BlockingCalls calls, CancellationToken cancellationToken)
     {
         while (await content.ReadAsync(Space, cancellationToken) is > 0 and var read)
         {
             if (Advance(read))
             {
-                WriteBuffer();
+                await calls.RunAsync(WriteBuffer);
             }
         }
 
         cancellationToken.ThrowIfCancellationRequested();
-        return Finish();
+        return await calls.RunAsync(static writer => writer.Finish(), this);
     }
 
     /// <summary>Accepts data that was read into <see cref="Space"/>. Returns true if <see cref="WriteBuffer"/> must be called next.</summary>

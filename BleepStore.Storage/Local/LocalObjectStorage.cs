@@ -104,9 +104,7 @@ public sealed class LocalObjectStorage : IObjectStorage
         ArgumentOutOfRangeException.ThrowIfNegative(length);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(length, blob.Length - offset);
         cancellationToken.ThrowIfCancellationRequested();
-#pragma warning disable CA2000 // The caller disposes.
-        return ValueTask.FromResult<Stream?>(Open(blob, offset, length, UncachedReads.AreRequired));
-#pragma warning restore CA2000
+        return OpenStreamAsync(blob, offset, length, UncachedReads.AreRequired);
     }
 
     /// <summary>Opens a range on the calling thread, or returns null if the blob does not exist.</summary>
@@ -180,7 +178,7 @@ public sealed class LocalObjectStorage : IObjectStorage
     {
         RequireClaimed();
         cancellationToken.ThrowIfCancellationRequested();
-        if (!CanLink(source) || !Shared.TryLink(source.Id, id))
+        if (!CanLink(source) || !await _root.Calls.RunAsync(shared => shared.TryLink(source.Id, id), Shared))
         {
             return null;
         }
@@ -307,9 +305,18 @@ public sealed class LocalObjectStorage : IObjectStorage
 
     private async Task VerifyAsync(StoredBlob blob, CancellationToken cancellationToken)
     {
-        await using var content = OpenFile(blob, 0, blob.Length)
+        await using var content = await OpenStreamAsync(blob, 0, blob.Length, isUncached: false)
             ?? throw new FileNotFoundException($"Blob {blob.Id} does not exist.");
         await content.CopyToAsync(Stream.Null, BlobLayout.FrameSize, cancellationToken);
+    }
+
+    private async ValueTask<Stream?> OpenStreamAsync(StoredBlob blob, long offset, long length, bool isUncached)
+    {
+        var opened = await _root.Calls.RunAsync(
+            static job => job.Storage.Open(job.Blob, job.Offset, job.Length, job.IsUncached),
+            (Storage: this, Blob: blob, Offset: offset, Length: length, IsUncached: isUncached)
+        );
+        return opened is null ? null : new LocalReadStream(opened, _root.Calls);
     }
 
     private BlobReadStream? OpenFile(StoredBlob blob, long offset, long length) =>
@@ -326,14 +333,17 @@ public sealed class LocalObjectStorage : IObjectStorage
     )
     {
         string temporary = Path.Join(address.IsPart ? _root.Multipart : _root.Temporary, address.Id.ToString());
-        using var file = _fileSystem.CreateFile(temporary, GetPreallocationSize(length));
+        using var file = await _root.Calls.RunAsync(
+            files => files.CreateFile(temporary, GetPreallocationSize(length)),
+            _fileSystem
+        );
         try
         {
             long written;
             var cached = ReserveCache(address.Id, length);
             using (var writer = new BlobWriter(file, address.Id, length, cached))
             {
-                written = await writer.WriteAsync(content, cancellationToken);
+                written = await writer.WriteAsync(content, _root.Calls, cancellationToken);
             }
 
             _crashPoints.Hit(BlobCrashPoints.Written);
@@ -343,7 +353,7 @@ public sealed class LocalObjectStorage : IObjectStorage
         catch
         {
             // Ignore cleanup errors to preserve the original exception. Leftover temporary files are deleted at startup.
-            _fileSystem.TryDelete(temporary);
+            await _root.Calls.RunAsync(files => files.TryDelete(temporary), _fileSystem);
             throw;
         }
     }

@@ -9,13 +9,11 @@ internal sealed class LocalOwnerFile(StorageRoot root) : IOwnerFile
 {
     private readonly string _path = Path.Join(root.Path, IOwnerFile.Name);
 
-    public ValueTask<byte[]?> ReadAsync(CancellationToken cancellationToken) => ValueTask.FromResult(Read());
+    public ValueTask<byte[]?> ReadAsync(CancellationToken cancellationToken) =>
+        root.Calls.RunAsync(static file => file.Read(), this);
 
-    public ValueTask WriteAsync(byte[] content, CancellationToken cancellationToken)
-    {
-        Write(content);
-        return ValueTask.CompletedTask;
-    }
+    public ValueTask WriteAsync(byte[] content, CancellationToken cancellationToken) =>
+        root.Calls.RunAsync(() => Write(content));
 
     public byte[]? Read()
     {

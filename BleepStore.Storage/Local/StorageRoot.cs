@@ -57,6 +57,9 @@ public sealed class StorageRoot : IDisposable
 
     internal RootPresence Presence { get; }
 
+    /// <summary>Runs the calls that would otherwise block the thread pool. A pool's disk has threads of its own instead.</summary>
+    internal BlockingCalls Calls { get; } = new();
+
     /// <summary>
     /// The counter that numbers the packs created in this boot (server run). A pack is a file that holds many small blobs. If the root is
     /// reopened in the same boot, the new instance must get the same counter, so that pack numbers are not reused.
@@ -199,6 +202,7 @@ public sealed class StorageRoot : IDisposable
             ClosedFile.Postdate(System.IO.Path.Join(Path, IOwnerFile.Name));
         }
 
+        Calls.Dispose();
         _lock.Dispose();
     }
 
