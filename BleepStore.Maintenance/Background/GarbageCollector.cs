@@ -29,7 +29,8 @@ internal sealed partial class GarbageCollector(
     TimeProvider time,
     ILogger<GarbageCollector> logger,
     PoolObjectStorage? pool = null,
-    StorageTiers? tiers = null
+    StorageTiers? tiers = null,
+    OwnershipRenewal? renewal = null
 )
 {
     // A batch of garbage rows is committed together with client writes, so a large batch delays those writes. At 3,000 PUT/s, batches of
@@ -145,6 +146,7 @@ internal sealed partial class GarbageCollector(
         var failedBefore = _failedRows;
         try
         {
+            await (renewal?.RenewBeforeDeletionAsync(cancellationToken) ?? Task.CompletedTask);
             if (!await ownership.VerifyAsync(cancellationToken))
             {
                 _scheduler.ScheduleRetry();

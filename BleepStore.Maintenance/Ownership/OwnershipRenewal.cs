@@ -22,7 +22,14 @@ internal sealed partial class OwnershipRenewal(
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(1);
 
-    // With remote storage or in a cluster, the token is renewed less often. Cloud providers charge per request and limit the write rate
+    // A single node's renewal syncs every disk twice, which is expensive on hard disks. It follows the first write at once, and later ones
+    // at this interval.
+    private static readonly TimeSpan LocalInterval = TimeSpan.FromSeconds(30);
+
+    // The last write gets its renewal after this pause, while the disks still spin.
+    private static readonly TimeSpan QuietPeriod = TimeSpan.FromSeconds(5);
+
+    // The renewal interval during writes to remote storage or in a cluster. Cloud providers charge per request and limit the write rate
     // of a single object. In a cluster, every renewal takes two Raft commits.
     private static readonly TimeSpan SharedInterval = TimeSpan.FromSeconds(5);
 
@@ -35,7 +42,11 @@ internal sealed partial class OwnershipRenewal(
     private static readonly TimeSpan MaxContentionPause = TimeSpan.FromSeconds(30);
 
     private volatile bool _hasWrites;
+    private volatile bool _hasUnseenWrites;
+    private volatile bool _hasRenewed;
     private ulong _lastBlob = ids.LastSequence;
+    private ulong _seenBlob = ids.LastSequence;
+    private long _writtenAt;
     private string? _logged;
     private bool _isFailing;
     private long _renewedAt;
@@ -43,6 +54,8 @@ internal sealed partial class OwnershipRenewal(
     private TimeSpan _renewalDuration;
 
     private bool HasChanges => _hasWrites || ids.LastSequence != _lastBlob;
+
+    private bool IsLocal => ownership.Settings is { IsRemote: false, ReplicaOf: null };
 
     /// <summary>
     /// Returns the time between a cluster node's renewals during writes. The tokens of all nodes are in one row, and any node's token
@@ -61,9 +74,36 @@ internal sealed partial class OwnershipRenewal(
 
     public void Completed(in RequestSummary summary)
     {
-        if (!_hasWrites && summary.Status < 300 && summary.Method is "PUT" or "POST" or "DELETE")
+        if (!(_hasWrites && _hasUnseenWrites) && summary.Status < 300 && IsWrite(summary.Method, summary.Operation))
         {
+            _hasUnseenWrites = true;
             _hasWrites = true;
+        }
+    }
+
+    /// <summary>
+    /// Renews a single node's token ahead of its interval, at most once a second, so that a copy of the metadata that still refers to the
+    /// data does not pass as current. A failure does not stop the deletion, which may have to free space.
+    /// </summary>
+    public async Task RenewBeforeDeletionAsync(CancellationToken cancellationToken)
+    {
+        if (!IsLocal || !HasChanges || time.GetElapsedTime(Volatile.Read(ref _renewedAt)) < Tick)
+        {
+            return;
+        }
+
+        try
+        {
+            await RunAsync(renew: true, cancellationToken);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The job tries again, and reports the failure.
+            _hasRenewed = false;
+        }
+        finally
+        {
+            Volatile.Write(ref _renewedAt, time.GetTimestamp());
         }
     }
 
@@ -105,16 +145,45 @@ internal sealed partial class OwnershipRenewal(
         return ownership.IsTracked ? jobs.RunAsync(job, stoppingToken) : Task.CompletedTask;
     }
 
+    // IAM and STS use POST for queries and sign-ins too, and an open console sends both.
+    private static bool IsWrite(string method, string? operation) =>
+        method is "PUT" or "DELETE"
+        || (
+            method == "POST"
+            && operation?.StartsWith("Get", StringComparison.Ordinal) != true
+            && operation?.StartsWith("List", StringComparison.Ordinal) != true
+            && operation?.StartsWith("AssumeRole", StringComparison.Ordinal) != true
+        );
+
+    private void NoteWrites()
+    {
+        if (_hasUnseenWrites || ids.LastSequence != _seenBlob)
+        {
+            _hasUnseenWrites = false;
+            _seenBlob = ids.LastSequence;
+            _writtenAt = time.GetTimestamp();
+        }
+    }
+
+    private bool IsRenewalDue()
+    {
+        var age = time.GetElapsedTime(Volatile.Read(ref _renewedAt));
+        if (!HasChanges)
+        {
+            return ownership.Settings.IsRemote && age >= IdleRemoteInterval;
+        }
+
+        return IsLocal
+            ? _isFailing || !_hasRenewed || age >= LocalInterval || time.GetElapsedTime(_writtenAt) >= QuietPeriod
+            : age >= GetSharedInterval(pool?.Context.DiskSet.Nodes.Length ?? 1, _renewalDuration);
+    }
+
     // The server can keep running after a failure, because ownership is verified again before any blob is deleted.
     private async Task StepAsync(CancellationToken cancellationToken)
     {
         var started = time.GetTimestamp();
-        var age = time.GetElapsedTime(_renewedAt);
-        var isShared = ownership.Settings is not { IsRemote: false, ReplicaOf: null };
-        var interval = isShared
-            ? GetSharedInterval(pool?.Context.DiskSet.Nodes.Length ?? 1, _renewalDuration)
-            : TimeSpan.Zero;
-        var renew = HasChanges ? age >= interval : ownership.Settings.IsRemote && age >= IdleRemoteInterval;
+        NoteWrites();
+        var renew = IsRenewalDue();
         if (!renew && time.GetElapsedTime(_checkedAt) < (ownership.Turns.IsPending ? SharedInterval : CheckInterval))
         {
             LogChange();
@@ -135,9 +204,12 @@ internal sealed partial class OwnershipRenewal(
         finally
         {
             _checkedAt = time.GetTimestamp();
-            (_renewedAt, _renewalDuration) = renew
-                ? (_checkedAt, time.GetElapsedTime(started, _checkedAt))
-                : (_renewedAt, _renewalDuration);
+            if (renew)
+            {
+                Volatile.Write(ref _renewedAt, _checkedAt);
+                _renewalDuration = time.GetElapsedTime(started, _checkedAt);
+            }
+
             LogChange();
         }
     }
@@ -155,6 +227,7 @@ internal sealed partial class OwnershipRenewal(
             _hasWrites = false;
             _lastBlob = ids.LastSequence;
             await ownership.RenewAsync(cancellationToken);
+            _hasRenewed = true;
         }
         catch
         {

@@ -21,15 +21,22 @@ internal sealed class DiskGeneration
     // snapshot is later restored, its lower counter reveals the restore.
     private const int ProbesAfterWrite = 5;
 
+    // A single node always compares its disks with the metadata, so it saves the syncs. Its counter increases only at the first and the last
+    // of those probes, and at this interval in between.
+    private const int StandaloneProbesPerIncrease = 30;
+
+    private readonly bool _isClustered;
     private readonly StorageRoot _root;
     private readonly string _path;
     private long _value;
     private long _floor = -1;
     private int _dueProbes;
+    private int _probesToSkip;
 
     /// <summary>Reads the counter. Blocks the calling thread.</summary>
-    public DiskGeneration(StorageRoot root)
+    public DiskGeneration(StorageRoot root, bool isClustered)
     {
+        _isClustered = isClustered;
         _root = root;
         _path = Path.Join(root.Path, FileName);
         _value = Read(root.FileSystem, root.Path);
@@ -77,7 +84,13 @@ internal sealed class DiskGeneration
             return;
         }
 
-        Interlocked.Decrement(ref _dueProbes);
+        var isLast = Interlocked.Decrement(ref _dueProbes) == 0;
+        if (!isLast && --_probesToSkip > 0)
+        {
+            return;
+        }
+
+        _probesToSkip = isLast || _isClustered ? 0 : StandaloneProbesPerIncrease;
         var next = Math.Max(Value, Volatile.Read(ref _floor)) + 1;
         try
         {

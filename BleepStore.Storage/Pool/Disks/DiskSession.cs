@@ -42,7 +42,7 @@ internal sealed class DiskSession
         Device = device;
         Space = space;
         _settings = settings;
-        Generation = new DiskGeneration(root);
+        Generation = new DiskGeneration(root, isClustered: settings.Node.Length > 0);
         Measure();
         if (MayWrite)
         {

@@ -226,11 +226,29 @@ public sealed class LocalDiskSetTests : IAsyncDisposable
         _rig["a"].MarkChecked(generation: 0, recorded: 0);
         await _rig.Set.ProbeAsync();
         var earlier = await File.ReadAllTextAsync(_rig.PathOf("a/generation"), Token);
-        await _rig.Set.ProbeAsync();
+        var first = _rig["a"].Status.Generation;
+        await _rig.ProbeUntilAsync(() => _rig["a"].Status.Generation > first);
 
         await File.WriteAllTextAsync(_rig.PathOf("a/generation"), earlier, Token);
 
         await _rig.ProbeUntilAsync(() => _rig["a"].Status is { IsOnline: true, IsUnchecked: true });
+    }
+
+    [Theory]
+    [InlineData("", 2)]
+    [InlineData("n1", 5)]
+    public async Task Only_a_cluster_node_syncs_the_generation_at_every_probe_after_a_write(string node, int increases)
+    {
+        _rig.Configure = settings => settings with { Node = node };
+        await _rig.StartAsync("a");
+        _rig["a"].MarkChecked(generation: 0, recorded: 0);
+
+        for (var probe = 0; probe < 10; probe++)
+        {
+            await _rig.Set.ProbeAsync();
+        }
+
+        _rig["a"].Status.Generation.ShouldBe((1L << 32) + increases);
     }
 
     [Fact]
