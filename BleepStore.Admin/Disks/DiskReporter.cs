@@ -247,6 +247,10 @@ internal sealed class DiskReporter(
                 {
                     await snapshots.CatchUpAsync(cancellationToken);
                 }
+                else if (problems.Count == 0 && store.Protection is { } protection)
+                {
+                    await protection.InspectAsync(cancellationToken);
+                }
             }
             catch (IOException e)
             {

@@ -34,14 +34,14 @@ internal static class MetadataReport
             ? new(IdsOf(log.Disks.Where(disk => disk.IsOnline)), log.Bytes, log.Tolerance)
             : null;
 
-    /// <summary>Checks the files on the disks, so that the rest of the report counts only those that exist.</summary>
+    /// <summary>Checks the files on the disks unless those are idle, so that the rest of the report counts only those that exist.</summary>
     public static async Task<string[]> ListNotesAsync(
         MetadataProtection protection,
         BleepStoreOptions options,
         CancellationToken cancellationToken
     )
     {
-        var (kept, hasCopies) = await protection.InspectAsync(cancellationToken);
+        var (kept, hasCopies) = await protection.InspectIfAwakeAsync(cancellationToken);
         List<string> notes = kept.Length > 0 ? [KeptMetadata.Describe(kept)] : [];
         if (hasCopies && options.Storage.MetadataSnapshotInterval == TimeSpan.Zero)
         {

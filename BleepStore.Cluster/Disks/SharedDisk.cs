@@ -22,6 +22,8 @@ internal sealed class SharedDisk(ILocalDisk disk, ClusterPeer self, RepairCounte
 
     public bool IsChecked => disk.IsChecked;
 
+    public bool IsIdle => disk.IsIdle;
+
     public void MarkChecked(long generation, long recorded) => disk.MarkChecked(generation, recorded);
 
     public ValueTask<string> WriteAsync(

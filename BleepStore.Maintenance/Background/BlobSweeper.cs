@@ -54,7 +54,7 @@ internal sealed partial class BlobSweeper(
             await WriteQueue.RecoverAsync(metadata, time, cancellationToken);
         }
 
-        if (!await ownership.VerifyAsync(cancellationToken))
+        if (!await ownership.ReviewAsync(cancellationToken))
         {
             return 0;
         }
@@ -70,6 +70,12 @@ internal sealed partial class BlobSweeper(
             // This server's clock is ahead of the database's or cluster's clock. RemoveUnfinishedAsync (below) uses the server's clock to
             // decide which unfinished uploads in cloud storage are old, so it could remove recent uploads by mistake. Skip the pass until
             // the clock is corrected.
+            return 0;
+        }
+
+        // The review did not look at a local disk, and an unmounted one would appear to hold no orphans.
+        if (due.Count > 0 && !ownership.Settings.IsRemote && !await ownership.VerifyAsync(cancellationToken))
+        {
             return 0;
         }
 

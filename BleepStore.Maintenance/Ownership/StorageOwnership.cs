@@ -56,6 +56,9 @@ internal sealed class StorageOwnership(
     /// <summary>The cause and remedy if the last check failed; otherwise null.</summary>
     public string? Mismatch => _mismatch is { } found ? Describe(found) : null;
 
+    // Only this process can change the owner file of storage that it has locked. A mismatch is read again, because an operator may cure it.
+    private OwnerMarker? UnchangedMarker => settings.IsRemote || _mismatch is not null ? null : Marker;
+
     /// <summary>Creates an instance that skips all checks. Use it for in-memory stores, which cannot be stale or copied.</summary>
     public static StorageOwnership Untracked(IMetadataStore metadata) =>
         new(
@@ -96,6 +99,13 @@ internal sealed class StorageOwnership(
     public ValueTask<bool> VerifyAsync(CancellationToken cancellationToken) =>
         ExclusivelyAsync(async () => await CheckAsync(cancellationToken) is not null, cancellationToken);
 
+    /// <summary>Like <see cref="VerifyAsync"/>, but does not wake a local disk whose token matched at the last check. Allows no deletion.</summary>
+    public ValueTask<bool> ReviewAsync(CancellationToken cancellationToken) =>
+        ExclusivelyAsync(
+            async () => await CheckAsync(UnchangedMarker, cancellationToken) is not null,
+            cancellationToken
+        );
+
     /// <summary>
     /// Replaces the token, which makes every existing copy of the metadata stale. If the metadata does not own the storage, keeps the
     /// token and returns false. At a provider, a renewal that fails or must wait for its turn is left to <see cref="FinishRenewalAsync"/>.
@@ -119,11 +129,11 @@ internal sealed class StorageOwnership(
             cancellationToken
         );
 
-    /// <summary>Like <see cref="VerifyAsync"/>, but also retries a pending renewal, unless another server has made it unnecessary.</summary>
+    /// <summary>Like <see cref="ReviewAsync"/>, but also retries a pending renewal, unless another server has made it unnecessary.</summary>
     public ValueTask<bool> FinishRenewalAsync(CancellationToken cancellationToken) =>
         ExclusivelyAsync(
             async () =>
-                await CheckAsync(cancellationToken) is { } marker
+                await CheckAsync(UnchangedMarker, cancellationToken) is { } marker
                 && (!Turns.IsPending || await AdvanceInTurnAsync(marker, cancellationToken)),
             cancellationToken
         );
@@ -207,12 +217,16 @@ internal sealed class StorageOwnership(
             cancellationToken
         );
 
+    private ValueTask<OwnerMarker?> CheckAsync(CancellationToken cancellationToken) =>
+        CheckAsync(known: null, cancellationToken);
+
     /// <summary>Updates <see cref="Mismatch"/>. Returns the owner file's contents, or null on a mismatch.</summary>
-    private async ValueTask<OwnerMarker?> CheckAsync(CancellationToken cancellationToken)
+    /// <param name="known">The owner file's contents, or null to read them. They are read in any case before a mismatch is reported.</param>
+    private async ValueTask<OwnerMarker?> CheckAsync(OwnerMarker? known, CancellationToken cancellationToken)
     {
         // A renewal writes the ledger first and the owner file second. Read the owner file first, so that a concurrent renewal does not
         // look like a mismatch.
-        var marker = await ReadMarkerAsync(cancellationToken);
+        var marker = known ?? await ReadMarkerAsync(cancellationToken);
         var slots = await _ledger.ReadAsync(cancellationToken);
         var mismatch = settings.FindMismatch(marker, TokensOf(slots, marker));
         if (mismatch is not null && await ReadMarkerAsync(cancellationToken) is var latest && latest != marker)

@@ -54,6 +54,7 @@ internal sealed class MetadataProtection : IMetadataHistory, IChangeGate, IAsync
     private volatile DiskHistory? _history;
     private volatile MetadataLog? _log;
     private volatile SavedSnapshot? _latest;
+    private volatile Inspection? _inspected;
     private Task? _markedRemoval;
     private long _term;
     private long _keptTerm;
@@ -326,10 +327,21 @@ internal sealed class MetadataProtection : IMetadataHistory, IChangeGate, IAsync
                     return result;
                 })
         );
-        return (
+        var inspected = new Inspection(
             [.. found.SelectMany(disk => disk.Kept).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)],
             found.Any(disk => disk.HasCopies)
         );
+        _inspected = inspected;
+        return (inspected.Kept, inspected.HasCopies);
+    }
+
+    /// <summary>Like <see cref="InspectAsync"/>, but returns its last result instead of waking the disks or waiting for one.</summary>
+    public async Task<(string[] Kept, bool HasCopies)> InspectIfAwakeAsync(CancellationToken cancellationToken)
+    {
+        var mayBeAsleep = _disks.IsIdle || MetadataDisks.ListOnline(_disks.Disks).Any(disk => disk.Health.Silence > 1);
+        return mayBeAsleep && _inspected is { } last
+            ? (last.Kept, last.HasCopies)
+            : await InspectAsync(cancellationToken);
     }
 
     public async ValueTask KeepAsync(CancellationToken cancellationToken)
@@ -442,4 +454,6 @@ internal sealed class MetadataProtection : IMetadataHistory, IChangeGate, IAsync
             ),
             error => error is null
         );
+
+    private sealed record Inspection(string[] Kept, bool HasCopies);
 }

@@ -26,7 +26,9 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
     // A small database would otherwise be outgrown by its log all the time.
     private const long MinLogBytes = 64 << 20;
     private const long MinLogBytesWhenFull = 256 << 10;
-    private const int TicksPerInspection = 10;
+
+    // Shorter than the time after which disks count as idle, so that every use is followed by an inspection.
+    private const int TicksPerInspection = 5;
 
     private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(5);
@@ -155,7 +157,7 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
                 || changes != _changes
                 || circumstances != _attempt?.Circumstances
                 || ListProblems().Any()
-                || now - latest.Info.Time >= MaxAge
+                || (now - latest.Info.Time >= MaxAge && !_pool.Inventory.AreDisksIdle)
                 || _protection.Log?.Bytes > 0
             )
             {
@@ -238,7 +240,7 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
     {
         if (++_ticks % TicksPerInspection == 0)
         {
-            await _protection.InspectAsync(cancellationToken);
+            await _protection.InspectIfAwakeAsync(cancellationToken);
         }
 
         await RefreshLogAsync(cancellationToken);

@@ -90,7 +90,14 @@ internal sealed partial class TierMonitor(
             )
             {
                 skipped = 0;
-                await tier.CheckAsync(cancellationToken);
+                if (
+                    tier is not { Problem: null, Guard: TierOwnership guard }
+                    || !await guard.IsAtRestAsync(cancellationToken)
+                )
+                {
+                    await tier.CheckAsync(cancellationToken);
+                }
+
                 if (tier.Problem is null)
                 {
                     await tier.Archived.RecheckAsync(tier, cancellationToken);

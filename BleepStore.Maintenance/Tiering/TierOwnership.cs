@@ -78,6 +78,43 @@ internal sealed class TierOwnership(
     }
 
     /// <summary>
+    /// Returns true if a usable tier needs no check, because it is a directory that this process has locked, and its disk shows no sign of
+    /// trouble. Does not wake that disk.
+    /// </summary>
+    public async ValueTask<bool> IsAtRestAsync(CancellationToken cancellationToken)
+    {
+        if (
+            _connection is not { Ownership.Settings.IsRemote: false } connection
+            || WantsRenewal
+            || primary.Mismatch is not null
+            || metadata.IsShared
+        )
+        {
+            return false;
+        }
+
+        try
+        {
+            if (!IsReadOnly)
+            {
+                // This throws after a failed sync.
+                await connection.Location.PrepareAsync(metadata.StoreId, cancellationToken);
+            }
+
+            await connection.Location.Storage.CheckHealthAsync(cancellationToken);
+            return true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The check notices a disk that rejects writes only if it renews the token.
+            connection.Renewal.OnWrite();
+            return false;
+        }
+    }
+
+    public void PrepareDeletion() => _connection?.Renewal.OnDeletion();
+
+    /// <summary>
     /// Makes this metadata the tier's owner on an operator's request. Returns the reason if that is impossible. Takes up to
     /// <see cref="OwnerWatch.Period"/> if the tier has another owner.
     /// </summary>

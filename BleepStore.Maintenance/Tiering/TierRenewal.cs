@@ -9,10 +9,12 @@ internal sealed class TierRenewal(ITierLocation location, StorageOwnership owner
 {
     private static readonly TimeSpan AfterWrites = TimeSpan.FromSeconds(5);
 
-    // An exact copy of the metadata passes as the owner until the next renewal.
+    // An exact copy of the metadata passes as the owner until the next renewal. A local tier gets this one only before a deletion, so that
+    // its disk can sleep.
     private static readonly TimeSpan WhenIdle = TimeSpan.FromMinutes(1);
 
     private volatile bool _hasWrites;
+    private bool _isDeleting;
     private OwnershipToken? _token;
     private long _changedAt;
     private long? _attemptedAt;
@@ -36,6 +38,9 @@ internal sealed class TierRenewal(ITierLocation location, StorageOwnership owner
 
     /// <summary>Records that a blob is being written. Thread-safe.</summary>
     public void OnWrite() => _hasWrites = true;
+
+    /// <summary>Records that blobs are about to be deleted. Thread-safe.</summary>
+    public void OnDeletion() => Volatile.Write(ref _isDeleting, true);
 
     /// <summary>Records that a claim has replaced the token.</summary>
     public void OnClaimed() => _attemptedAt = time.GetTimestamp();
@@ -65,6 +70,7 @@ internal sealed class TierRenewal(ITierLocation location, StorageOwnership owner
 
     private async ValueTask RenewIfDueAsync(CancellationToken cancellationToken)
     {
+        var mayWake = Interlocked.Exchange(ref _isDeleting, false) || ownership.Settings.IsRemote;
         var sinceAttempt =
             _attemptedAt is { } at && _token != OwnershipToken.None ? time.GetElapsedTime(at) : TimeSpan.MaxValue;
         if (sinceAttempt < RenewalTurns.Gap)
@@ -78,7 +84,7 @@ internal sealed class TierRenewal(ITierLocation location, StorageOwnership owner
             isFirst
             || hasFailed
             || (_hasWrites && sinceAttempt >= AfterWrites)
-            || time.GetElapsedTime(_changedAt) >= WhenIdle
+            || (mayWake && time.GetElapsedTime(_changedAt) >= WhenIdle)
         )
         {
             _attemptedAt = time.GetTimestamp();

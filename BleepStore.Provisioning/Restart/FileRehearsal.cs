@@ -13,7 +13,12 @@ namespace BleepStore.Provisioning.Restart;
 /// does not notice a changed owner or mode of a file that it has open.
 /// </summary>
 /// <remarks>No database or lock file is opened: closing any descriptor of it would release the running server's POSIX locks.</remarks>
-internal sealed class FileRehearsal(RestartSubject server, BleepStoreOptions options, RehearsalFindings findings)
+internal sealed class FileRehearsal(
+    RestartSubject server,
+    BleepStoreOptions options,
+    SparedDisks spared,
+    RehearsalFindings findings
+)
 {
     /// <summary>Throws for a file that would stop the startup.</summary>
     public void CheckRequired()
@@ -46,14 +51,14 @@ internal sealed class FileRehearsal(RestartSubject server, BleepStoreOptions opt
         }
 
         // The pool itself reports a disk that is offline or read-only already.
-        foreach (
-            var disk in (server.Store.Disks?.Disks ?? []).Select(disk => disk.Status).Where(disk => disk.IsWritable)
-        )
+        var disks = (server.Store.Disks?.Disks ?? []).Select(disk => disk.Status);
+        foreach (var disk in disks.Where(disk => disk.IsWritable && !spared.IncludesPrimary))
         {
             Warn($"the disk {disk.Path} would reject writes", () => RequireRoot(disk.Path));
         }
 
-        foreach (var tier in options.Tiers.Where(tier => tier.Storage.Backend == StorageBackend.Local))
+        var localTiers = options.Tiers.Where(tier => tier.Storage.Backend == StorageBackend.Local);
+        foreach (var tier in localTiers.Where(tier => !spared.Includes(tier)))
         {
             Warn($"tier {tier.Definition.Name} would reject writes", () => RequireRoot(tier.Storage.LocalRoot));
         }
@@ -123,6 +128,11 @@ internal sealed class FileRehearsal(RestartSubject server, BleepStoreOptions opt
 
     private void CheckStorage()
     {
+        if (spared.IncludesPrimary)
+        {
+            return;
+        }
+
         var storage = options.Storage;
         if (storage.Backend == StorageBackend.Sqlite)
         {

@@ -107,7 +107,10 @@ internal sealed partial class RestartMonitor(RestartSubject server, JobRunner jo
         try
         {
             var started = jobs.Time.GetTimestamp();
-            var report = await RehearseAsync(cancellationToken);
+
+            // A check that left out the disks would clear what an earlier one has found on them.
+            var sparesIdleDisks = needsConfirmation && _failures == 0 && _report is null or { Warnings: [] };
+            var report = await RehearseAsync(sparesIdleDisks, cancellationToken);
             _duration = jobs.Time.GetElapsedTime(started);
             _passes = report.Failures.Length == 0 ? _passes + 1 : 0;
             _failures = report.Failures.Length == 0 ? 0 : _failures + 1;
@@ -124,14 +127,14 @@ internal sealed partial class RestartMonitor(RestartSubject server, JobRunner jo
         }
     }
 
-    private async Task<RestartReport> RehearseAsync(CancellationToken cancellationToken)
+    private async Task<RestartReport> RehearseAsync(bool sparesIdleDisks, CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         try
         {
             // A file system call that hangs cannot be canceled. No second one is started beside it.
             await Task.WhenAny(_running).WaitAsync(TimeLimit / 4, jobs.Time, cancellationToken);
-            var rehearsal = _rehearsal = new RestartRehearsal(server);
+            var rehearsal = _rehearsal = new RestartRehearsal(server, sparesIdleDisks);
             var token = limit.Token;
             var running = Task.Run(() => RunWithCurrentReadsAsync(rehearsal, token), token);
             _running = running;

@@ -14,7 +14,8 @@ namespace BleepStore.Provisioning.Restart;
 /// Repeats the decisions of one startup with startup's own code, but locks and writes nothing (ADR 57). One pass over fresh files and new logins
 /// yields the verdict, the pending settings and the declared changes.
 /// </summary>
-internal sealed class RestartRehearsal(RestartSubject server)
+/// <param name="sparesIdleDisks">True to assume that idle disks are as the previous check found them.</param>
+internal sealed class RestartRehearsal(RestartSubject server, bool sparesIdleDisks)
 {
     /// <summary>The same period as for certificates.</summary>
     private static readonly TimeSpan WarningPeriod = TimeSpan.FromDays(14);
@@ -94,14 +95,19 @@ internal sealed class RestartRehearsal(RestartSubject server)
             }
         ).WithClusterRootKey(options);
         StoreRequirements.Check(options);
-        MinioDataDirectory.Reject(options);
+        var spared = sparesIdleDisks ? SparedDisks.Of(server.Store, _pending) : SparedDisks.None;
+        if (!spared.IncludesPrimary)
+        {
+            MinioDataDirectory.Reject(options);
+        }
+
         UseTrialLogins(options.Encryption.Vaults);
 
         _step = RestartStep.Listeners;
         server.CheckListeners(options.Server);
 
         _step = RestartStep.Files;
-        var files = new FileRehearsal(server, options, _findings);
+        var files = new FileRehearsal(server, options, spared, _findings);
         files.CheckRequired();
 
         _step = RestartStep.Metadata;
@@ -114,7 +120,7 @@ internal sealed class RestartRehearsal(RestartSubject server)
         Metadata = database.Metadata;
         _step = RestartStep.Storage;
         var storage = new StorageRehearsal(server, options, environment, Metadata, _findings);
-        if (!await storage.CheckPrimaryAsync(cancellationToken))
+        if (!spared.IncludesPrimary && !await storage.CheckPrimaryAsync(cancellationToken))
         {
             return;
         }
@@ -137,7 +143,7 @@ internal sealed class RestartRehearsal(RestartSubject server)
         await CheckKmsKeysAsync(options, cancellationToken);
 
         _step = RestartStep.Tiers;
-        await storage.CheckTiersAsync(cancellationToken);
+        await storage.CheckTiersAsync(spared, cancellationToken);
         if (_findings.Failures.Count == 0)
         {
             _hasPassed = true;

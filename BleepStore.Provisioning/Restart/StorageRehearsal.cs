@@ -48,13 +48,14 @@ internal sealed class StorageRehearsal(
     }
 
     /// <summary>Records a failure for each unusable tier that holds data, and a risk for each other one.</summary>
-    public async Task CheckTiersAsync(CancellationToken cancellationToken)
+    public async Task CheckTiersAsync(SparedDisks spared, CancellationToken cancellationToken)
     {
         var used = (await metadata.ListBackendsAsync(cancellationToken)).Select(StorageTier.NameIn).ToList();
+        var tiers = options.Tiers.Where(tier => !spared.Includes(tier)).ToList();
         var problems = await Task.WhenAll(
-            options.Tiers.Select(tier => FindProblemAsync(tier, used.Contains(tier.Definition.Name), cancellationToken))
+            tiers.Select(tier => FindProblemAsync(tier, used.Contains(tier.Definition.Name), cancellationToken))
         );
-        foreach (var (tier, problem) in options.Tiers.Zip(problems))
+        foreach (var (tier, problem) in tiers.Zip(problems))
         {
             var name = tier.Definition.Name;
             if (problem is not null && used.Contains(name))

@@ -38,6 +38,9 @@ internal interface ITierGuard : IAsyncDisposable
     /// <summary>Connects if necessary, and examines the location. Throws if it is unreachable. Calls do not overlap.</summary>
     ValueTask<TierVerdict> CheckAsync(CancellationToken cancellationToken);
 
+    /// <summary>Announces that the next check precedes a deletion.</summary>
+    void PrepareDeletion() { }
+
     /// <summary>Makes sure that the blob will be found and deleted if the metadata never references it.</summary>
     ValueTask PrepareWriteAsync(BlobId blob, CancellationToken cancellationToken);
 }

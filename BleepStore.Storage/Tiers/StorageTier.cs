@@ -89,6 +89,7 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
     {
         if (IsOwned || ReferenceEquals(_verdict, Unchecked))
         {
+            guard.PrepareDeletion();
             await CheckAsync(cancellationToken);
         }
 

@@ -145,6 +145,9 @@ internal interface ILocalDisk : IDisk
     /// <summary>True if the disk has been checked for lost shards since it last came online.</summary>
     bool IsChecked { get; }
 
+    /// <inheritdoc cref="DiskHealth.IsIdle"/>
+    bool IsIdle => false;
+
     /// <summary>Sets <see cref="IsChecked"/>, unless the disk's generation has changed since the check began.</summary>
     /// <param name="generation">The <see cref="DiskStatus.Generation"/> when the check began.</param>
     /// <param name="recorded">The generation that the metadata records for the disk. The disk's counter continues above this value.</param>

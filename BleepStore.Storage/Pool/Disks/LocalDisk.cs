@@ -47,6 +47,8 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
 
     public bool IsChecked => Session?.Generation.IsChecked == true;
 
+    public bool IsIdle => Session?.Health.IsIdle != false;
+
     public DiskErrorCounter Errors { get; } = new();
 
     /// <summary>The directory in which the disk was last seen.</summary>

@@ -25,6 +25,9 @@ internal sealed class LocalDiskSet : IDiskSet
 
     public ImmutableArray<string> Nodes { get; }
 
+    /// <summary>True if no online disk has been used lately.</summary>
+    public bool IsIdle => Disks.Cast<LocalDisk>().All(disk => disk.IsIdle);
+
     /// <summary>The directories whose disk is offline or has not been identified.</summary>
     public ImmutableArray<DiskStatus> Unusable =>
         [

@@ -39,6 +39,7 @@ internal sealed partial class PoolWorker(
     private readonly ShardRescue _rescue = new(pool.Context);
     private readonly ShardReleaser _releaser = new(pool.Context, pool.Damage, mayDelete);
     private long? _mapReadAt;
+    private bool _isSurplusScanPostponed;
 
     /// <summary>The tasks that change the disks start when this task completes.</summary>
     public Task Hold { get; init; } = Task.CompletedTask;
@@ -148,8 +149,9 @@ internal sealed partial class PoolWorker(
                 Leadership = leadership,
             },
             Create("shard_deletion", 2 * Often, _releaser.RunPassAsync),
-            Create("surplus_shard_scan", SurplusScanInterval, Plain(_releaser.FindSurplusAsync)) with
+            Create("surplus_shard_scan", SurplusScanInterval, Plain(FindSurplusAsync)) with
             {
+                GetInterval = () => _isSurplusScanPostponed ? SlowInterval : SurplusScanInterval,
                 InitialDelay = FirstSurplusScan,
                 Retry = new Backoff(TimeSpan.FromMinutes(5), TimeSpan.FromMinutes(10)),
                 IdleFactor = 0,
@@ -243,6 +245,12 @@ internal sealed partial class PoolWorker(
             || _context.Time.GetElapsedTime(readAt) >= stretch * Often
             || !ReferenceEquals(DiskRegistration.Apply(map, _context.DiskSet), map)
             || await _context.Catalog.ReadEpochAsync(cancellationToken) != map.Epoch;
+    }
+
+    private ValueTask FindSurplusAsync(CancellationToken cancellationToken)
+    {
+        _isSurplusScanPostponed = pool.Inventory.AreDisksIdle;
+        return _isSurplusScanPostponed ? ValueTask.CompletedTask : _releaser.FindSurplusAsync(cancellationToken);
     }
 
     private ValueTask<bool> RebalanceAsync(CancellationToken cancellationToken) =>

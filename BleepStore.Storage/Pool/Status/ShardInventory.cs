@@ -44,6 +44,9 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
     /// <summary>True while an online disk of this node has not been checked since it came online.</summary>
     public bool IsPending => OnlineDisks.Any(static disk => !disk.IsChecked);
 
+    /// <summary>True if no online disk of this node has been used lately. The periodic searches then wait, so that the disks can sleep.</summary>
+    public bool AreDisksIdle => OnlineDisks.All(static disk => disk.IsIdle);
+
     /// <summary>When the latest complete search of this node's online disks began, or null if there has been none.</summary>
     public DateTimeOffset? SearchedAt => _last?.StartedAt;
 
@@ -66,7 +69,7 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
 
         if (
             _last is { } last
-            && _context.Time.GetElapsedTime(last.EndedAt) < MinInterval + (IdleFactor * last.Duration)
+            && (AreDisksIdle || _context.Time.GetElapsedTime(last.EndedAt) < MinInterval + (IdleFactor * last.Duration))
         )
         {
             return false;

@@ -67,6 +67,20 @@ public sealed class RenewalPaceTests : IAsyncLifetime
         _file.Writes.ShouldBe(2);
     }
 
+    [Fact]
+    public async Task An_idle_server_leaves_the_owner_file_alone_but_reads_it_before_a_deletion()
+    {
+        await PassAsync(seconds: 1, writes: true);
+        var reads = _file.Reads;
+
+        await PassAsync(seconds: 60, writes: false);
+        (await _ownership.ReviewAsync(Token)).ShouldBeTrue();
+
+        (_file.Reads, _file.Writes).ShouldBe((reads, 1));
+        _file.Content = null;
+        (await _ownership.VerifyAsync(Token)).ShouldBeFalse();
+    }
+
     private async Task PassAsync(int seconds, bool writes)
     {
         for (var second = 0; second < seconds; second++)

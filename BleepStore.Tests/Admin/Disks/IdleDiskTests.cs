@@ -1,0 +1,80 @@
+using BleepStore.Admin.Disks;
+using BleepStore.Storage;
+using BleepStore.Storage.FileSystem;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Tiers;
+using BleepStore.Tests.Maintenance.Ownership;
+using BleepStore.Tests.Storage;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace BleepStore.Tests.Admin.Disks;
+
+/// <summary>Periodic jobs and monitoring neither read nor write idle disks.</summary>
+public sealed class IdleDiskTests
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    [Slow]
+    public async Task An_idle_pool_is_left_alone_until_a_client_uses_it()
+    {
+        var time = new FakeTimeProvider(TimeProvider.System.GetUtcNow());
+        var files = new FaultyFileSystem(new PhysicalFileSystem(), new RecordingFatalErrors());
+        await using var store = new PoolDeployment(disks: 3, "2+1");
+        store.Configure = options =>
+        {
+            options.Time = time;
+            options.ConfigureDisks = settings => settings with { FileSystemOf = _ => files };
+        };
+        await store.StartAsync();
+        await store.PutAsync("key", 300_000);
+        var disks = store.Server.Services.GetRequiredService<LocalDiskSet>();
+
+        // The work that follows a start and a write ends within a few rounds. Periodic work would recur in each.
+        var quietRounds = 0;
+        await TestTimeout.StepUntilAsync(async () =>
+        {
+            files.ResetCounts();
+            time.Advance(TimeSpan.FromSeconds(20));
+            await disks.ProbeAsync();
+            foreach (var job in new[] { "ownership_renewal", "metadata_snapshot", "missing_shard_search" })
+            {
+                await store.Server.RunJobAsync(job);
+            }
+
+            await store.Server.RunJobAsync("orphan_cleanup");
+            await store.GetAsync("/health");
+            await store.GetAsync("/metrics");
+            await store.Server.Services.GetRequiredService<DiskReporter>().ReadAsync(Token);
+            var isQuiet = Enum.GetValues<FileOperation>().All(operation => files.Count(operation) == 0);
+            quietRounds = isQuiet ? quietRounds + 1 : 0;
+            return quietRounds == 10;
+        });
+
+        disks.IsIdle.ShouldBeTrue();
+        await store.ShouldHaveAsync("key");
+        disks.IsIdle.ShouldBeFalse();
+    }
+
+    [Fact]
+    public async Task An_idle_local_tier_keeps_its_token_until_a_deletion()
+    {
+        using var directory = new TemporaryDirectory();
+        var time = new FakeTimeProvider(TimeProvider.System.GetUtcNow());
+        await using var store = new TestDeployment(directory.Join("data")) { Time = time };
+        store.Configure = options => options.AddLocalTier("cold", "STANDARD_IA", directory.Join("cold"));
+        await store.StartAsync();
+        var tier = store.Server.Services.GetRequiredService<StorageTiers>().All[0];
+        await tier.CheckAsync(Token);
+        await store.Server.RunJobAsync("tier_orphan_cleanup");
+        var path = Path.Join(directory.Join("cold"), IOwnerFile.Name);
+        var before = await File.ReadAllTextAsync(path, Token);
+
+        time.Advance(TimeSpan.FromMinutes(2));
+        await tier.CheckAsync(Token);
+        (await File.ReadAllTextAsync(path, Token)).ShouldBe(before);
+
+        await tier.VerifyOwnershipAsync(Token);
+        (await File.ReadAllTextAsync(path, Token)).ShouldNotBe(before);
+    }
+}
