@@ -81,7 +81,8 @@ internal sealed class DataDirectory
             return path;
         }
 
-        if (IsSet && Path.GetFullPath(path) != Path.GetFullPath(defaultPath))
+        // Object data often belongs on a larger disk. The metadata identifies the store, so a second place for it would be ambiguous.
+        if (IsSet && key != ObjectsKey && Path.GetFullPath(path) != Path.GetFullPath(defaultPath))
         {
             _settings.Reject(
                 key,

@@ -30,12 +30,21 @@ public sealed class DataDirectoryTests : IDisposable
         Load(("data", "/srv/data"), ("metadata:sqlite:path", "/srv/data/../data/metadata.db"))
             .Storage.LocalRoot.ShouldBe("/srv/data/objects");
         Should
-            .Throw<ConfigurationException>(() =>
-                Load(("data", "/srv/data"), ("storage:local:root_dir", "/disk/objects"))
-            )
+            .Throw<ConfigurationException>(() => Load(("data", "/srv/data"), ("metadata:sqlite:path", "/ssd/meta.db")))
             .Lines.ShouldBe([
-                "storage.local.root_dir = /disk/objects (test): conflicts with data = /srv/data (test), which implies /srv/data/objects; remove one of the two settings.",
+                "metadata.sqlite.path = /ssd/meta.db (test): conflicts with data = /srv/data (test), "
+                    + "which implies /srv/data/metadata.db; remove one of the two settings.",
             ]);
+    }
+
+    [Fact]
+    public void One_setting_moves_only_the_objects_out_of_the_data_directory()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Compares Unix paths.");
+        var options = Load(("data", "/ssd/data"), ("storage:local:root_dir", "/disk/objects"));
+        options.Storage.LocalRoot.ShouldBe("/disk/objects");
+        options.Metadata.SqlitePath.ShouldBe("/ssd/data/metadata.db");
+        options.RootKeyPath.ShouldBe("/ssd/data/root.key");
     }
 
     [Fact]
