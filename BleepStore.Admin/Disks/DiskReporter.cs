@@ -130,6 +130,7 @@ internal sealed class DiskReporter(
             )
             {
                 Progress = status.Progress,
+                SearchPercent = status.CheckPercent,
                 Stranded = status.Stranded,
             },
             MetadataReport.DescribeSnapshot(snapshots),

@@ -114,6 +114,10 @@ internal sealed record RepairView(
     /// <summary>Null if this server is not running a repair.</summary>
     public RepairEstimate? Progress { get; init; }
 
+    /// <inheritdoc cref="PoolStatus.CheckPercent"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? SearchPercent { get; init; }
+
     /// <summary>The queued blobs that are unreadable. Null in the response of an earlier release.</summary>
     public StrandedBlobs? Stranded { get; init; }
 }

@@ -54,6 +54,13 @@ internal static class RedundancyText
             sentences.Add("This is not yet confirmed for the existing objects.");
         }
 
+        if (status.CheckPercent is { } percent)
+        {
+            sentences.Add(
+                string.Create(CultureInfo.InvariantCulture, $"The search for missing shards is about {percent}% done.")
+            );
+        }
+
         return string.Join(' ', sentences.Append(status.HeldCodeNote).OfType<string>());
     }
 

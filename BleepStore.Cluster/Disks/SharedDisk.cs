@@ -60,6 +60,9 @@ internal sealed class SharedDisk(ILocalDisk disk, ClusterPeer self, RepairCounte
 
     public IAsyncEnumerable<Shard> ListAsync(CancellationToken cancellationToken) => disk.ListAsync(cancellationToken);
 
+    public IAsyncEnumerable<Shard> ListNamesAsync(CancellationToken cancellationToken) =>
+        disk.ListNamesAsync(cancellationToken);
+
     public ValueTask<IDisposable> LockAsync(BlobId shard, CancellationToken cancellationToken) =>
         disk.LockAsync(shard, cancellationToken);
 

@@ -54,6 +54,10 @@ public interface IFileSystem
     /// <summary>Lazily enumerates an existing directory in no particular order. Entries may be deleted during enumeration.</summary>
     IEnumerable<FileEntry> List(string directory);
 
+    /// <summary>Like <see cref="List"/>, but returns only the names of files, which needs no inode. The result may include special files.</summary>
+    IEnumerable<string> ListNames(string directory) =>
+        List(directory).Where(static entry => entry.Kind == FileKind.File).Select(static entry => entry.Name);
+
     /// <summary>Returns the space available to this process on the file system that contains <paramref name="path"/>.</summary>
     long FreeBytes(string path);
 

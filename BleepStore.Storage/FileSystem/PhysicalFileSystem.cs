@@ -20,6 +20,13 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
     // As on Linux, an open file can be opened again, renamed and deleted. For example, deleting a blob writes to a pack that is being appended to.
     private const FileShare SharedWithAll = FileShare.ReadWrite | FileShare.Delete;
 
+    private static readonly EnumerationOptions AllEntries = new()
+    {
+        AttributesToSkip = FileAttributes.None,
+        IgnoreInaccessible = false,
+        RecurseSubdirectories = false,
+    };
+
     private readonly IFatalErrors _fatalErrors = fatalErrors ?? ProcessFatalErrors.Instance;
 
     /// <inheritdoc/>
@@ -218,13 +225,19 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
         new FileSystemEnumerable<FileEntry>(
             directory,
             static (ref FileSystemEntry entry) => ToEntry(ref entry),
-            new EnumerationOptions
-            {
-                AttributesToSkip = FileAttributes.None,
-                IgnoreInaccessible = false,
-                RecurseSubdirectories = false,
-            }
+            AllEntries
         );
+
+    /// <inheritdoc/>
+    public IEnumerable<string> ListNames(string directory) =>
+        new FileSystemEnumerable<string>(
+            directory,
+            static (ref FileSystemEntry entry) => entry.FileName.ToString(),
+            AllEntries
+        )
+        {
+            ShouldIncludePredicate = static (ref FileSystemEntry entry) => !entry.IsDirectory,
+        };
 
     /// <inheritdoc/>
     public long FreeBytes(string path) =>

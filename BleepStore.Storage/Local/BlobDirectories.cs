@@ -79,6 +79,23 @@ internal sealed class BlobDirectories : IDisposable
         }
     }
 
+    /// <summary>Like <see cref="List"/>, but reads only the directory, and none of its files' inodes.</summary>
+    public IEnumerable<BlobId> ListIds(int index)
+    {
+        if (!Volatile.Read(ref _present[index]))
+        {
+            yield break;
+        }
+
+        foreach (string name in _root.FileSystem.ListNames(_paths[index]))
+        {
+            if (BlobId.TryParse(name, out var id) && (byte)id.Sequence == index)
+            {
+                yield return id;
+            }
+        }
+    }
+
     public void Dispose()
     {
         foreach (var directory in _open)

@@ -124,15 +124,6 @@ public sealed class LocalObjectStorage : IObjectStorage
         return OpenFile(blob, offset, length);
     }
 
-    /// <summary>Lists the blob files in one of the 256 directories, and counts the shared ones again.</summary>
-    internal IEnumerable<StoredBlob> ListFiles(int directory)
-    {
-        foreach (var blob in Shared.ListAndCount(directory))
-        {
-            yield return blob;
-        }
-    }
-
     /// <summary>Syncs a complete temporary file and durably renames it into place.</summary>
     /// <param name="cached">The result of <see cref="ReserveCache"/>.</param>
     internal Task PublishAsync(

@@ -52,16 +52,20 @@ internal sealed class SharedFiles(IFileSystem fileSystem, BlobDirectories direct
         lock (tally.Lock)
         {
             var blobs = directories.List(directory).ToList();
-            var tags = blobs.Where(static blob => blob.Id.IsLink).Select(static blob => blob.Id.LinkTag).ToHashSet();
-
-            // Count names, not the file's links, which include those of a backup that was made with 'cp -l'.
-            var files = blobs
-                .Where(blob => tags.Contains(blob.Id.LinkTag))
-                .Select(blob => Identify(blob.Id))
-                .OfType<FileIdentity>();
-            var links = files.GroupBy(static file => file.Inode).SelectMany(static names => names.Skip(1));
-            Volatile.Write(ref tally.Bytes, links.Sum(static file => BlobLayout.InBlocks(file.Length)));
+            CountLinks(tally, blobs.ConvertAll(static blob => blob.Id));
             return blobs;
+        }
+    }
+
+    /// <summary>Like <see cref="ListAndCount"/>, but reads only the inodes of files that may be shared.</summary>
+    public List<BlobId> ListIdsAndCount(int directory)
+    {
+        var tally = _tallies[directory];
+        lock (tally.Lock)
+        {
+            var ids = directories.ListIds(directory).ToList();
+            CountLinks(tally, ids);
+            return ids;
         }
     }
 
@@ -82,6 +86,16 @@ internal sealed class SharedFiles(IFileSystem fileSystem, BlobDirectories direct
                 .Select(static blob => blob.Id)
                 .Where(other => other != id && (other.MayLinkTo(id) || id.MayLinkTo(other))),
         ];
+
+    private void CountLinks(Tally tally, List<BlobId> ids)
+    {
+        var tags = ids.Where(static id => id.IsLink).Select(static id => id.LinkTag).ToHashSet();
+
+        // Count names, not the file's links, which include those of a backup that was made with 'cp -l'.
+        var files = ids.Where(id => tags.Contains(id.LinkTag)).Select(Identify).OfType<FileIdentity>();
+        var links = files.GroupBy(static file => file.Inode).SelectMany(static names => names.Skip(1));
+        Volatile.Write(ref tally.Bytes, links.Sum(static file => BlobLayout.InBlocks(file.Length)));
+    }
 
     private Tally TallyOf(BlobId id) => _tallies[(byte)id.Sequence];
 

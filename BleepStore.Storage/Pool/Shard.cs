@@ -13,6 +13,9 @@ namespace BleepStore.Storage.Pool;
 /// <param name="Length">The length of the shard's data in bytes.</param>
 internal readonly record struct Shard(BlobId Id, string Locator, long Length)
 {
+    /// <summary>The length of a shard that was listed by its name alone.</summary>
+    public const long UnknownLength = -1;
+
     private const int DataShift = 120;
     private const int IndexShift = 112;
 

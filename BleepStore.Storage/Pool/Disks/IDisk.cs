@@ -129,6 +129,9 @@ internal interface IDisk
 
     IAsyncEnumerable<Shard> ListAsync(CancellationToken cancellationToken);
 
+    /// <summary>Like <see cref="ListAsync"/>, but a shard has the length <see cref="Shard.UnknownLength"/> if finding that would cost a seek.</summary>
+    IAsyncEnumerable<Shard> ListNamesAsync(CancellationToken cancellationToken) => ListAsync(cancellationToken);
+
     /// <summary>Lists the shards of the blobs that some boots wrote.</summary>
     IAsyncEnumerable<Shard> ListBootsAsync(IReadOnlySet<uint> boots, CancellationToken cancellationToken) =>
         ListAsync(cancellationToken)

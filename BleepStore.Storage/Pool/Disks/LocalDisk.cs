@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Runtime.CompilerServices;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Local.Packs;
 
@@ -231,50 +230,11 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
         async Task RemoveAsync() => await session.Storage.DeleteAsync(ToBlob(shard), cancellationToken);
     }
 
-    public async IAsyncEnumerable<Shard> ListAsync([EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        var session = GetSession();
-        foreach (var group in Enumerable.Range(0, byte.MaxValue + 1).Select(session.Storage.ListFiles))
-        {
-            var shards = new List<Shard>();
-            await session.RunAsync(() => Collect(group, shards), cancellationToken);
-            foreach (var shard in shards)
-            {
-                yield return shard;
-            }
-        }
+    public IAsyncEnumerable<Shard> ListAsync(CancellationToken cancellationToken) =>
+        DiskListing.ListAsync(GetSession, withLengths: true, cancellationToken);
 
-        foreach (var pack in session.Storage.Packs.Directory.All())
-        {
-            IEnumerable<PackEntry> entries = [];
-            await session.RunAsync(
-                () =>
-                {
-                    entries = ReadLiveEntries(session, pack);
-                },
-                cancellationToken
-            );
-            foreach (var blob in entries.Select(entry => entry.ToBlob(pack.Number)))
-            {
-                yield return new Shard(blob.Id, blob.Locator, blob.Length);
-            }
-        }
-
-        await session.RunAsync(session.Files.RequireMounted, cancellationToken);
-
-        static void Collect(IEnumerable<StoredBlob> blobs, List<Shard> shards)
-        {
-            try
-            {
-                shards.AddRange(blobs.Select(blob => new Shard(blob.Id, blob.Locator, blob.Length)));
-            }
-            catch (DirectoryNotFoundException)
-            {
-                // Either the directory's shards are gone or the disk was unmounted. The mount check after the listing detects the second
-                // case.
-            }
-        }
-    }
+    public IAsyncEnumerable<Shard> ListNamesAsync(CancellationToken cancellationToken) =>
+        DiskListing.ListAsync(GetSession, withLengths: false, cancellationToken);
 
     public async ValueTask<IDisposable> LockAsync(BlobId shard, CancellationToken cancellationToken)
     {
@@ -295,24 +255,6 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
             shard.Length,
             BlobLayout.StoredLength(shard.Length)
         );
-
-    private static IEnumerable<PackEntry> ReadLiveEntries(DiskSession session, Pack pack)
-    {
-        try
-        {
-            // The table still lists the entries of a pack that was truncated, or that was deleted while it was open.
-            using var file = session.Files.OpenFile(pack.Path, writable: false);
-            var length = file?.Length ?? 0;
-            return (pack.ReadTable()?.ToArray() ?? []).Where(entry =>
-                !entry.IsDead && entry.Offset + PackLayout.HeaderSize + BlobLayout.StoredLength(entry.Length) <= length
-            );
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException && !DiskHealth.IsProcessError(e))
-        {
-            // Skip this pack file. The error is reported later, when a shard in the pack is read.
-            return [];
-        }
-    }
 
     private static async ValueTask<string?> TryAppendAsync(
         DiskSession session,

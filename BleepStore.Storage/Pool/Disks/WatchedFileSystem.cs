@@ -82,15 +82,9 @@ internal sealed class WatchedFileSystem(IFileSystem inner, DiskHealth health, st
 
     public bool Delete(string path) => Change(health, () => inner.Delete(path));
 
-    public IEnumerable<FileEntry> List(string directory)
-    {
-        using var entries = Watch(() => inner.List(directory).GetEnumerator());
-        Func<bool> next = entries.MoveNext;
-        while (Watch(next))
-        {
-            yield return entries.Current;
-        }
-    }
+    public IEnumerable<FileEntry> List(string directory) => WatchEach(() => inner.List(directory));
+
+    public IEnumerable<string> ListNames(string directory) => WatchEach(() => inner.ListNames(directory));
 
     public long FreeBytes(string path) => Watch(() => inner.FreeBytes(path));
 
@@ -112,6 +106,16 @@ internal sealed class WatchedFileSystem(IFileSystem inner, DiskHealth health, st
         {
             health.RecordReadError(e);
             throw;
+        }
+    }
+
+    private IEnumerable<T> WatchEach<T>(Func<IEnumerable<T>> list)
+    {
+        using var entries = Watch(() => list().GetEnumerator());
+        Func<bool> next = entries.MoveNext;
+        while (Watch(next))
+        {
+            yield return entries.Current;
         }
     }
 

@@ -66,6 +66,7 @@ internal sealed class PoolCensus(
                     || (isOutage && offline is null)
                     || (queued.All.Blobs == 0 && RebuildAudit.ListUnaudited(layout).Any()),
                 IsChecking = isChecking,
+                CheckPercent = isChecking ? inventory.Progress?.Percent : null,
                 CurrentTolerance = FindCurrentTolerance(layout, queued),
                 RepairedShards = repairer.ShardsWritten,
                 Progress = pool.Progress.Estimate,

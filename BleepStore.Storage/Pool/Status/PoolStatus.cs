@@ -72,6 +72,9 @@ internal sealed record PoolStatus(ErasureCode Code, FailureTolerance Tolerance, 
     /// <summary>True while an online disk of any node has not been checked for lost shards. The counts may then be too low.</summary>
     public bool IsChecking { get; init; }
 
+    /// <summary>An estimate of how much of the check of this node's disks is done, or null if none is running.</summary>
+    public int? CheckPercent { get; init; }
+
     /// <summary>The number of further failures that every existing blob survives. It never exceeds <see cref="Tolerance"/>.</summary>
     public FailureTolerance CurrentTolerance { get; init; } = Tolerance;
 

@@ -12,8 +12,12 @@ namespace BleepStore.Storage.Pool.Status;
 /// agrees with a listing, no blob is looked up. Where it differs in either direction, the locators decide, and the index is corrected.
 /// An index that has lost an entry can also have lost those of missing shards, so it is then discarded, and all blobs are compared.
 /// </summary>
-internal sealed partial class ShardComparison(PoolObjectStorage pool)
+/// <param name="progress">The search that the comparison belongs to, if any.</param>
+internal sealed partial class ShardComparison(PoolObjectStorage pool, SearchProgress? progress = null)
 {
+    // Each holds the locators of up to a page of blobs in memory.
+    private const int ConcurrentLookups = 4;
+
     // Most entries that a page lacks have a loose row, and each test takes several queries.
     private const int TestedEntriesPerPage = 4;
 
@@ -32,6 +36,7 @@ internal sealed partial class ShardComparison(PoolObjectStorage pool)
         CancellationToken cancellationToken
     )
     {
+        var named = await AddLengthsAsync(listings, cancellationToken);
         var coverage = await _index.ReadCoverageAsync(cancellationToken);
         await CheckAsync(
             ListUnindexedAsync(coverage, listings.Keys.ToHashSet(), cancellationToken),
@@ -54,6 +59,8 @@ internal sealed partial class ShardComparison(PoolObjectStorage pool)
                         await DiscardIndexIfIncompleteAsync(page, blobs, token);
                         await TryCorrectAsync(page, page.Replace(differing, blobs), token);
                     }
+
+                    progress?.Advance();
                 }
             );
         }
@@ -62,6 +69,8 @@ internal sealed partial class ShardComparison(PoolObjectStorage pool)
         {
             await CheckAsync(_context.ListBlobsAsync(cancellationToken), listings, cancellationToken);
         }
+
+        progress?.CountCompared(listings.Values.Sum(static listing => listing.Shards.Count) - named);
     }
 
     /// <summary>Queues a shard for repair if its disk does not hold it. Returns true if it is lost.</summary>
@@ -104,6 +113,41 @@ internal sealed partial class ShardComparison(PoolObjectStorage pool)
         }
     }
 
+    /// <summary>Completes the listings that have only names. Each blob is looked up once for all disks. Returns the number of such names.</summary>
+    private async Task<long> AddLengthsAsync(
+        IReadOnlyDictionary<DiskId, (IDisk Disk, ShardListing Shards)> listings,
+        CancellationToken cancellationToken
+    )
+    {
+        var named = 0L;
+        var pages = listings.Values.SelectMany(static listing => listing.Shards.PagesWithoutLengths).ToHashSet();
+        foreach (var group in pages.Order().Chunk(ConcurrentLookups))
+        {
+            // The listings change only after all lookups of the group have ended.
+            var found = await Task.WhenAll(group.Select(page => Task.Run(() => FindAsync(page), cancellationToken)));
+            foreach (var (page, recorded) in group.Zip(found))
+            {
+                foreach (var (disk, listing) in listings.Values)
+                {
+                    var count = listing.AddLengths(page, recorded[disk.Id]);
+                    named += count;
+                    progress?.CountCompared(count);
+                }
+            }
+        }
+
+        return named;
+
+        async Task<ILookup<DiskId, Shard>> FindAsync(UInt128 page)
+        {
+            var ids = listings.Values.SelectMany(listing => listing.Shards.ListBlobsWithoutLengths(page));
+            var blobs = await _context.Catalog.FindBlobsAsync(ids.Distinct().Order(), cancellationToken);
+            return blobs
+                .SelectMany(static blob => IndexPage.ShardsOf(blob))
+                .ToLookup(static place => place.Disk, static place => place.Shard);
+        }
+    }
+
     private Task CheckAsync(
         IAsyncEnumerable<StoredBlob> blobs,
         IReadOnlyDictionary<DiskId, (IDisk Disk, ShardListing Shards)> listings,
@@ -121,7 +165,7 @@ internal sealed partial class ShardComparison(PoolObjectStorage pool)
                 _unrecorded[(place.Disk, place.Shard.Id)] = true;
             }
 
-            JobState.Current?.ReportProgress();
+            progress?.Advance();
         });
     }
 
@@ -136,6 +180,7 @@ internal sealed partial class ShardComparison(PoolObjectStorage pool)
         {
             await foreach (var batch in _context.Catalog.ScanAsync(gap, cancellationToken))
             {
+                progress?.Advance();
                 foreach (var blob in batch.Blobs)
                 {
                     yield return blob;
@@ -150,7 +195,7 @@ internal sealed partial class ShardComparison(PoolObjectStorage pool)
             after = rows[^1].Id
         )
         {
-            JobState.Current?.ReportProgress();
+            progress?.Advance();
             var ids = rows.Where(row => coverage.Contains(row.Id) && row.Disks.Any(disks.Contains))
                 .Select(row => row.Id);
             foreach (var blob in await _context.Catalog.FindBlobsAsync(ids, cancellationToken))

@@ -17,8 +17,8 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
     // Periodic searches take at most 1% of the time.
     private const int IdleFactor = 100;
 
-    // Disks whose listings exceed this size together are searched in several rounds.
-    private const long MaxListingBytes = 64 << 20;
+    // A listing takes four bytes per shard, in lists that can be half empty.
+    private const int BytesPerShard = 8;
 
     private static readonly TimeSpan MinInterval = TimeSpan.FromMinutes(1);
 
@@ -29,11 +29,28 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
     private readonly SemaphoreSlim _gate = new(1);
     private readonly ConcurrentDictionary<DiskId, long> _unrecorded = new();
     private readonly Dictionary<DiskId, (long Generation, ulong Fingerprint, long At)> _compared = [];
+    private readonly Dictionary<DiskId, long> _listedCounts = [];
     private readonly Dictionary<DiskId, long> _publishedCounts = [];
     private Dictionary<DiskId, long> _lastRecorded = [];
     private volatile Search? _last;
+    private volatile SearchProgress? _running;
     private volatile bool _isTooSlowToWaitFor;
     private volatile bool _wasInterrupted;
+
+    private enum SearchKind
+    {
+        /// <summary>Compares every disk, including the lengths of its files.</summary>
+        Full,
+
+        /// <summary>Like <see cref="Full"/>, but does not compare a disk that has not changed.</summary>
+        Periodic,
+
+        /// <summary>Compares every disk, but takes the lengths of its files from the metadata.</summary>
+        Names,
+    }
+
+    /// <summary>The memory for the listings of the disks that are searched together. One disk can exceed it.</summary>
+    public long MaxListingBytes { get; set; } = Math.Max(64 << 20, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4);
 
     /// <summary>The number of blobs that a cluster node samples for evidence of a loss, such as emptied shard directories.</summary>
     public int SampleSize { get; init; } = 256;
@@ -46,6 +63,9 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
 
     /// <summary>True if no online disk of this node has been used lately. The periodic searches then wait, so that the disks can sleep.</summary>
     public bool AreDisksIdle => OnlineDisks.All(static disk => disk.IsIdle);
+
+    /// <summary>The search that is running while a disk of this node is unchecked, or null.</summary>
+    public SearchProgress? Progress => IsPending ? _running : null;
 
     /// <summary>When the latest complete search of this node's online disks began, or null if there has been none.</summary>
     public DateTimeOffset? SearchedAt => _last?.StartedAt;
@@ -75,7 +95,7 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
             return false;
         }
 
-        await SearchAsync([.. OnlineDisks], isPeriodic: true, cancellationToken);
+        await SearchAsync([.. OnlineDisks], SearchKind.Periodic, cancellationToken);
         return true;
     }
 
@@ -87,9 +107,9 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
         var recorded = await _context.Catalog.ReadGenerationsAsync(cancellationToken);
         if (!IsCluster || await HasEvidenceOfLossAsync(pending, recorded, cancellationToken))
         {
-            await SearchAsync([.. pending], isPeriodic: false, cancellationToken);
+            await SearchAsync([.. pending], SearchKind.Names, cancellationToken);
         }
-        else if (!await TrySearchAsync(token => SearchAsync([.. pending], isPeriodic: false, token), cancellationToken))
+        else if (!await TrySearchAsync(token => SearchAsync([.. pending], SearchKind.Full, token), cancellationToken))
         {
             // A restarted node is degraded until its check ends, so the check must not grow with the store. The next pass completes the search.
             _last = null;
@@ -119,7 +139,7 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
     /// <exception cref="StorageUnavailableException">One of the disks is offline.</exception>
     public async Task SearchForPeerAsync(IReadOnlyList<DiskId> ids, CancellationToken cancellationToken)
     {
-        await SearchAsync([.. ids.Distinct().Select(GetOnline)], isPeriodic: false, cancellationToken);
+        await SearchAsync([.. ids.Distinct().Select(GetOnline)], SearchKind.Full, cancellationToken);
 
         IDisk GetOnline(DiskId id) =>
             OnlineDisks.FirstOrDefault(disk => disk.Id == id)
@@ -243,11 +263,11 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
             remote
                 .GroupBy(static disk => disk.Status.Node, StringComparer.Ordinal)
                 .Select(node => node.First().SearchAsync([.. node.Select(static disk => disk.Id)], cancellationToken))
-                .Append(SearchAsync([.. online.Except<IDisk>(remote)], isPeriodic: false, cancellationToken))
+                .Append(SearchAsync([.. online.Except<IDisk>(remote)], SearchKind.Full, cancellationToken))
         );
     }
 
-    private async Task SearchAsync(List<IDisk> disks, bool isPeriodic, CancellationToken cancellationToken)
+    private async Task SearchAsync(List<IDisk> disks, SearchKind kind, CancellationToken cancellationToken)
     {
         await _gate.WaitAsync(cancellationToken);
         try
@@ -255,57 +275,111 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
             var startedAt = _context.Time.GetUtcNow();
             var started = _context.Time.GetTimestamp();
             var isThorough = true;
-            var generations = disks.ToDictionary(static disk => disk.Id, static disk => disk.Status.Generation);
-            var listings = new Dictionary<DiskId, (IDisk Disk, ShardListing Shards)>();
-            foreach (var disk in disks)
+            await LoadCountsAsync(disks, cancellationToken);
+            var progress = new SearchProgress(disks.Sum(disk => _listedCounts[disk.Id]), _context.Time);
+            _running = progress;
+            foreach (var group in GroupByMemory(disks))
             {
-                // The generation reveals a shard that was written and lost between two listings.
-                var shards = await ShardListing.ReadAsync(disk, cancellationToken);
-                if (
-                    isPeriodic
-                    && !_wasInterrupted
-                    && _compared.TryGetValue(disk.Id, out var last)
-                    && _context.Time.GetElapsedTime(last.At) < MaxComparisonAge
-                    && (last.Generation, last.Fingerprint) == (generations[disk.Id], shards.Fingerprint)
-                )
-                {
-                    isThorough = false;
-                }
-                else
-                {
-                    listings[disk.Id] = (disk, shards);
-                }
+                isThorough &= await SearchGroupAsync(group, kind, progress, cancellationToken);
+            }
 
-                if (
-                    listings.Count > 0
-                    && (disk == disks[^1] || listings.Values.Sum(listing => listing.Shards.SizeBytes) > MaxListingBytes)
-                )
-                {
-                    await CompareAsync(listings, generations, cancellationToken);
-                    listings.Clear();
-                }
+            var duration = _context.Time.GetElapsedTime(started);
+            if (kind == SearchKind.Names && duration > WaitLimit)
+            {
+                LogSearched(_context.Logger, progress.Listed, disks.Count, (long)duration.TotalSeconds);
             }
 
             if (OnlineDisks.All(disks.Contains))
             {
-                _last = new Search(startedAt, _context.Time.GetTimestamp(), _context.Time.GetElapsedTime(started));
-                _isTooSlowToWaitFor = _last.Duration > WaitLimit || (_isTooSlowToWaitFor && !isThorough);
+                _last = new Search(startedAt, _context.Time.GetTimestamp(), duration);
+                _isTooSlowToWaitFor = duration > WaitLimit || (_isTooSlowToWaitFor && !isThorough);
                 _wasInterrupted &= !isThorough;
             }
         }
         finally
         {
+            _running = null;
             _gate.Release();
         }
+    }
+
+    private async Task LoadCountsAsync(List<IDisk> disks, CancellationToken cancellationToken)
+    {
+        foreach (var disk in disks.Where(disk => !_listedCounts.ContainsKey(disk.Id)))
+        {
+            _listedCounts[disk.Id] = await EstimateShardsAsync(disk.Id, cancellationToken);
+        }
+    }
+
+    private List<List<IDisk>> GroupByMemory(List<IDisk> disks)
+    {
+        var groups = new List<List<IDisk>>();
+        var bytes = 0L;
+        foreach (var disk in disks)
+        {
+            var size = _listedCounts[disk.Id] * BytesPerShard;
+            if (groups.Count == 0 || bytes + size > MaxListingBytes)
+            {
+                groups.Add([]);
+                bytes = 0;
+            }
+
+            groups[^1].Add(disk);
+            bytes += size;
+        }
+
+        return groups;
+    }
+
+    /// <summary>Lists the disks in parallel, and compares them with the metadata. Returns false if it skipped a disk that has not changed.</summary>
+    private async Task<bool> SearchGroupAsync(
+        List<IDisk> disks,
+        SearchKind kind,
+        SearchProgress progress,
+        CancellationToken cancellationToken
+    )
+    {
+        // The generation reveals a shard that was written and lost between two listings.
+        var generations = disks.ToDictionary(static disk => disk.Id, static disk => disk.Status.Generation);
+        var listed = await Task.WhenAll(disks.Select(ListAsync));
+        var changed = new Dictionary<DiskId, (IDisk Disk, ShardListing Shards)>();
+        foreach (var (disk, shards) in disks.Zip(listed))
+        {
+            _listedCounts[disk.Id] = shards.Count;
+            var isUnchanged =
+                kind == SearchKind.Periodic
+                && !_wasInterrupted
+                && _compared.TryGetValue(disk.Id, out var last)
+                && _context.Time.GetElapsedTime(last.At) < MaxComparisonAge
+                && (last.Generation, last.Fingerprint) == (generations[disk.Id], shards.Fingerprint);
+            if (!isUnchanged)
+            {
+                changed[disk.Id] = (disk, shards);
+            }
+        }
+
+        if (changed.Count > 0)
+        {
+            await CompareAsync(changed, generations, progress, cancellationToken);
+        }
+
+        return changed.Count == disks.Count;
+
+        async Task<ShardListing> ListAsync(IDisk disk) =>
+            await ShardListing.ReadAsync(
+                kind == SearchKind.Names ? disk.ListNamesAsync(cancellationToken) : disk.ListAsync(cancellationToken),
+                progress
+            );
     }
 
     private async Task CompareAsync(
         Dictionary<DiskId, (IDisk Disk, ShardListing Shards)> listings,
         Dictionary<DiskId, long> generations,
+        SearchProgress progress,
         CancellationToken cancellationToken
     )
     {
-        var comparison = new ShardComparison(pool);
+        var comparison = new ShardComparison(pool, progress);
         await comparison.RunAsync(listings, cancellationToken);
         foreach (var (disk, shards) in listings.Values)
         {
@@ -348,6 +422,9 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
         "Searching for shards that are missing from disk {Path}, because {Evidence}"
     )]
     private static partial void LogSearching(ILogger logger, string path, string evidence);
+
+    [LoggerMessage(8750, LogLevel.Information, "Checked {Shards} shards on {Disks} disks in {Seconds} seconds")]
+    private static partial void LogSearched(ILogger logger, long shards, int disks, long seconds);
 
     private sealed record Search(DateTimeOffset StartedAt, long EndedAt, TimeSpan Duration);
 }

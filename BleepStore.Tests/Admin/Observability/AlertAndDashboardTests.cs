@@ -127,9 +127,29 @@ public sealed class AlertAndDashboardTests
         [
             Expect(inputs, alerts.Select(alert => $"{{alertname='BleepStore{alert}',job='bleepstore-{alert}'}}")),
             Expect([("up{job='other'}", "1x90")], ["{alertname='BleepStoreAbsent'}"]),
+            Expect(Search("disks", isAdvancing: "1x90"), []),
+            Expect(Search("backup", isAdvancing: "1x90"), ["{alertname='BleepStoreDegraded',job='bleepstore'}"]),
+            Expect(
+                Search("disks", isAdvancing: "1x60 0x29"),
+                [
+                    "{alertname='BleepStoreDegraded',job='bleepstore'}",
+                    "{alertname='BleepStoreStatusError',job='bleepstore'}",
+                ]
+            ),
         ];
 
         await PromtoolAsync("test", new { rule_files = new[] { Rules }, tests });
+
+        static (string Series, string Values)[] Search(string degraded, string isAdvancing) =>
+            [
+                ("up{job='bleepstore'}", "1x90"),
+                ($"bleepstore_health_check_status{{job='bleepstore',check='{degraded}'}}", "1x90"),
+                (
+                    "bleepstore_status_findings{job='bleepstore',code='redundancy_unverified',level='error',check='none'}",
+                    "1x90"
+                ),
+                ("bleepstore_pool_search_advancing{job='bleepstore'}", isAdvancing),
+            ];
 
         static object Expect(IEnumerable<(string Series, string Values)> inputs, IEnumerable<string> firing) =>
             new

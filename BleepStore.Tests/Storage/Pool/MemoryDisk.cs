@@ -41,6 +41,9 @@ internal sealed class MemoryDisk(DiskId id, DiskStatus status) : ILocalDisk
 
     public bool IsChecked { get; set; }
 
+    /// <summary>True if <see cref="ListNamesAsync"/> returns no lengths, as for the files of a real disk.</summary>
+    public bool OmitsLengths { get; set; }
+
     /// <summary>The position in a shard from which reads and writes fail, or null.</summary>
     public long? FailAt { get; set; }
 
@@ -169,6 +172,9 @@ internal sealed class MemoryDisk(DiskId id, DiskStatus status) : ILocalDisk
             yield return new Shard(shard, "", stored.Bytes.Length);
         }
     }
+
+    public IAsyncEnumerable<Shard> ListNamesAsync(CancellationToken cancellationToken) =>
+        ListAsync(cancellationToken).Select(shard => OmitsLengths ? shard with { Length = Shard.UnknownLength } : shard);
 
     public async ValueTask<IDisposable> LockAsync(BlobId shard, CancellationToken cancellationToken)
     {

@@ -34,8 +34,14 @@ groups:
           summary: "The {{ $labels.check }} check fails on {{ $labels.instance }}."
           description: The server is not ready. bleepstore status and log event 3201 give the cause.
 
+      # The search for missing shards after a start can be long. It fires no alert while it makes progress.
       - alert: BleepStoreDegraded
-        expr: bleepstore_health_check_status{job=~"bleepstore.*", check!="storage_ownership"} == 1
+        expr: |
+          bleepstore_health_check_status{job=~"bleepstore.*", check!="storage_ownership"} == 1
+            unless (
+              bleepstore_health_check_status{job=~"bleepstore.*", check=~"disks|replicas"}
+                and on (namespace, job, instance) bleepstore_pool_search_advancing{job=~"bleepstore.*"} == 1
+            )
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -44,7 +50,14 @@ groups:
 
       # A finding that also fails a health check fires one of the two alerts above instead.
       - alert: BleepStoreStatusError
-        expr: max by (namespace, job, code) (bleepstore_status_findings{job=~"bleepstore.*", level!="warning", check="none"}) > 0
+        expr: |
+          max by (namespace, job, code) (
+            bleepstore_status_findings{job=~"bleepstore.*", level!="warning", check="none"}
+              unless (
+                bleepstore_status_findings{job=~"bleepstore.*", code="redundancy_unverified"}
+                  and on (namespace, job) bleepstore_pool_search_advancing{job=~"bleepstore.*"} == 1
+              )
+          ) > 0
         for: 15m
         labels: {severity: warning}
         annotations:

@@ -1,0 +1,93 @@
+using System.Runtime.CompilerServices;
+using BleepStore.Storage.Local;
+using BleepStore.Storage.Local.Packs;
+
+namespace BleepStore.Storage.Pool.Disks;
+
+/// <summary>Lists the shards of a local disk: first its files, and then the entries of its packs.</summary>
+internal static class DiskListing
+{
+    // Several outstanding reads let a hard disk order its seeks. More would delay the clients' reads.
+    private const int ConcurrentDirectories = 4;
+
+    /// <summary>Lists the shards, and then checks that the disk is still mounted.</summary>
+    /// <param name="getSession">Throws if the disk is offline.</param>
+    /// <param name="withLengths">False to skip the files' inodes. Each shard with its own file then has <see cref="Shard.UnknownLength"/>.</param>
+    public static async IAsyncEnumerable<Shard> ListAsync(
+        Func<DiskSession> getSession,
+        bool withLengths,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
+        var session = getSession();
+        var groups = Enumerable.Range(0, BlobDirectories.Count).Chunk(withLengths ? 1 : ConcurrentDirectories);
+        foreach (var group in groups)
+        {
+            var directories = await Task.WhenAll(
+                group.Select(directory => ReadAsync(session, () => ListFiles(directory), cancellationToken))
+            );
+            foreach (var shard in directories.SelectMany(static shards => shards))
+            {
+                yield return shard;
+            }
+        }
+
+        foreach (var pack in session.Storage.Packs.Directory.All())
+        {
+            foreach (var shard in await ReadAsync(session, () => ListPacked(session, pack), cancellationToken))
+            {
+                yield return shard;
+            }
+        }
+
+        await session.RunAsync(session.Files.RequireMounted, cancellationToken);
+
+        List<Shard> ListFiles(int directory)
+        {
+            try
+            {
+                var files = session.Storage.Shared;
+                return withLengths
+                    ? files.ListAndCount(directory).ConvertAll(ToShard)
+                    : files.ListIdsAndCount(directory).ConvertAll(static id => new Shard(id, "", Shard.UnknownLength));
+            }
+            catch (DirectoryNotFoundException)
+            {
+                // Either the directory's shards are gone or the disk was unmounted. The mount check after the listing detects the second case.
+                return [];
+            }
+        }
+    }
+
+    private static Shard ToShard(StoredBlob blob) => new(blob.Id, blob.Locator, blob.Length);
+
+    private static async Task<List<Shard>> ReadAsync(
+        DiskSession session,
+        Func<List<Shard>> list,
+        CancellationToken cancellationToken
+    )
+    {
+        List<Shard> shards = [];
+        await session.RunAsync(() => shards = list(), cancellationToken);
+        return shards;
+    }
+
+    private static List<Shard> ListPacked(DiskSession session, Pack pack)
+    {
+        try
+        {
+            // The table still lists the entries of a pack that was truncated, or that was deleted while it was open.
+            using var file = session.Files.OpenFile(pack.Path, writable: false);
+            var length = file?.Length ?? 0;
+            var live = (pack.ReadTable()?.ToArray() ?? []).Where(entry =>
+                !entry.IsDead && entry.Offset + PackLayout.HeaderSize + BlobLayout.StoredLength(entry.Length) <= length
+            );
+            return [.. live.Select(entry => ToShard(entry.ToBlob(pack.Number)))];
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException && !DiskHealth.IsProcessError(e))
+        {
+            // Skip this pack file. The error is reported later, when a shard in the pack is read.
+            return [];
+        }
+    }
+}
