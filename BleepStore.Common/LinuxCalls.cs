@@ -36,6 +36,7 @@ internal static partial class LinuxCalls
     private const uint NoReplace = 1;
     private const uint StartWritebackOnly = 2;
     private const int KeepSize = 1;
+    private const int WillNeed = 3;
     private const int DontNeed = 4;
     private const int NoWait = 8;
     private const int PunchHoleMode = 2;
@@ -141,6 +142,17 @@ internal static partial class LinuxCalls
     /// <summary>Starts writeback. The result is ignored because the subsequent sync reports any error.</summary>
     public static void StartWriteback(SafeFileHandle file, long offset, long length) =>
         _ = SyncRangeCore(file, offset, length, StartWritebackOnly);
+
+    /// <summary>Starts to read a range into the page cache. Does nothing on other systems.</summary>
+    public static void StartReading(SafeFileHandle file, long offset, long length)
+    {
+        // The kernel silently shortens each request to the device's limit, which can be as low as its default read-ahead.
+        const int MaxRequest = 128 << 10;
+        for (long done = 0; OperatingSystem.IsLinux() && done < length; done += MaxRequest)
+        {
+            _ = AdviseCore(file, offset + done, Math.Min(MaxRequest, length - done), WillNeed);
+        }
+    }
 
     /// <summary>Drops the file's clean pages from the page cache. Does nothing on other systems.</summary>
     public static void DropCached(SafeFileHandle file) =>

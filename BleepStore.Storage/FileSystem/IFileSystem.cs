@@ -81,6 +81,12 @@ public interface IStorageFile : IDisposable
     /// </summary>
     int ReadCached(Span<byte> buffer, long offset) => 0;
 
+    /// <summary>
+    /// Hints that a range is about to be read, so that a hard disk reads it with one seek. Returns false if that has no effect, for example
+    /// because the start of the range is cached. Errors are left for <see cref="Read"/> to report.
+    /// </summary>
+    bool ReadAhead(long offset, long length) => false;
+
     /// <summary>Writes all bytes at <paramref name="offset"/>. If the call throws, the data may be partially written.</summary>
     void Write(ReadOnlySpan<byte> bytes, long offset);
 

@@ -27,6 +27,18 @@ internal sealed class PhysicalFile(SafeFileHandle handle, string path, IFatalErr
 
     public int ReadCached(Span<byte> buffer, long offset) => LinuxCalls.ReadCached(handle, buffer, offset);
 
+    public bool ReadAhead(long offset, long length)
+    {
+        // One probe costs less than the advice for a range that is cached.
+        if (!OperatingSystem.IsLinux() || ReadCached(stackalloc byte[1], offset) > 0)
+        {
+            return false;
+        }
+
+        LinuxCalls.StartReading(handle, offset, length);
+        return true;
+    }
+
     public void Write(ReadOnlySpan<byte> bytes, long offset)
     {
         try

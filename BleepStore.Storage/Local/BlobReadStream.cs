@@ -15,6 +15,9 @@ namespace BleepStore.Storage.Local;
 /// </remarks>
 internal sealed class BlobReadStream : ReadOnlyStream
 {
+    /// <summary>How much of a range the disk is asked to read at once. The transfer then takes longer than the seek.</summary>
+    public const int ReadAheadBytes = 4 << 20;
+
     // Files up to this size are read into an internal buffer in one call. Copying the data from there is cheaper than a second read.
     private const int WholeFileLimit = BlobLayout.FrameSize - 1;
 
@@ -24,6 +27,8 @@ internal sealed class BlobReadStream : ReadOnlyStream
     private IStorageFile? _file;
     private BlobId _writtenAs;
     private long _position;
+    private long _requestedUpTo;
+    private bool _isCold;
 
     private byte[]? _frame;
     private long _bufferedFrame = -1;
@@ -39,9 +44,14 @@ internal sealed class BlobReadStream : ReadOnlyStream
         _length = blobLength;
         _position = offset;
         _end = offset + length;
+
+        // One read fetches a short range anyway.
+        _requestedUpTo = length <= BlobLayout.FrameSize ? _end : offset;
     }
 
     public override bool CanRead => !_disposed;
+
+    private bool IsReadAheadDue => _requestedUpTo < _end && _requestedUpTo - _position <= ReadAheadBytes / 2;
 
     /// <summary>Opens a range, which must be within the blob.</summary>
     /// <param name="file">The blob's file. The stream takes ownership of it.</param>
@@ -66,6 +76,7 @@ internal sealed class BlobReadStream : ReadOnlyStream
         int total = 0;
         while (total < buffer.Length && _position < _end)
         {
+            ReadAheadIfDue();
             var destination = buffer[total..];
             destination = destination[..(int)Math.Min(destination.Length, _end - _position)];
             long frame = _position / BlobLayout.FrameSize;
@@ -97,6 +108,12 @@ internal sealed class BlobReadStream : ReadOnlyStream
     {
         var (frame, within) = Math.DivRem(_position, BlobLayout.FrameSize);
         if (_file is null || within != 0 || frame / BlobLayout.EntriesPerPage != _bufferedPage)
+        {
+            return 0;
+        }
+
+        // Asking the disk for the next stride can block, so it needs an ordinary read.
+        if (_isCold && IsReadAheadDue)
         {
             return 0;
         }
@@ -176,6 +193,12 @@ internal sealed class BlobReadStream : ReadOnlyStream
             return;
         }
 
+        // Reading the trailer first would make a hard disk seek back to the data.
+        if (_end == _length && _end - _position <= ReadAheadBytes)
+        {
+            ReadAheadIfDue();
+        }
+
         long lastPage = BlobLayout.Pages(_length) - 1;
         bool wantsLastPage = _position / BlobLayout.FrameSize / BlobLayout.EntriesPerPage == lastPage;
         long start = wantsLastPage ? BlobLayout.PageOffset(_length, lastPage) : BlobLayout.HeaderOffset(_length);
@@ -191,6 +214,19 @@ internal sealed class BlobReadStream : ReadOnlyStream
         {
             CheckPage(lastPage);
         }
+    }
+
+    private void ReadAheadIfDue()
+    {
+        if (!IsReadAheadDue)
+        {
+            return;
+        }
+
+        long start = Math.Max(_requestedUpTo, _position);
+        _requestedUpTo = Math.Min(start + ReadAheadBytes, _end);
+        long end = _requestedUpTo == _length ? BlobLayout.StoredLength(_length) : _requestedUpTo;
+        _isCold = _file!.ReadAhead(start, end - start);
     }
 
     private void ReadWholeFile(int stored)

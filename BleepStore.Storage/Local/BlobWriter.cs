@@ -18,11 +18,8 @@ internal sealed class BlobWriter : IDisposable
     public const int BufferSize = 4 * BlobLayout.FrameSize;
 
     // Each time this many bytes have been written, the OS is asked to start flushing them to disk. The disk then works while the next data
-    // is hashed, and the final sync is shorter.
-    private const long WritebackStride = 1024 * 1024;
-
-    // The pages of a file that may not stay in the page cache are dropped at this interval, if they have reached the disk.
-    private const long EvictionStride = 4 * WritebackStride;
+    // is hashed, and the final sync is shorter. With a shorter stride, a hard disk would mostly seek between concurrent uploads.
+    private const long WritebackStride = 8 << 20;
 
     private readonly IStorageFile _file;
     private readonly BlobId _id;
@@ -170,7 +167,8 @@ internal sealed class BlobWriter : IDisposable
         _filled = 0;
         if (_offset - _writebackStarted >= WritebackStride)
         {
-            if (_cached is { IsEvicted: true } && _offset / EvictionStride > _writebackStarted / EvictionStride)
+            // This drops only the pages that have reached the disk.
+            if (_cached is { IsEvicted: true })
             {
                 _file.Forget();
             }

@@ -70,6 +70,9 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
     /// <summary>The names of the files that were dropped from the page cache, once for each call.</summary>
     public ConcurrentQueue<string> Forgotten { get; } = new();
 
+    /// <summary>The ranges that were read ahead, each with the number of counted reads that preceded it.</summary>
+    public ConcurrentQueue<(long Offset, long Length, int Reads)> ReadAheads { get; } = new();
+
     /// <summary>Sizes of the writes so far.</summary>
     public List<int> WriteSizes { get; } = [];
 
@@ -224,6 +227,12 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
 
         public int ReadCached(Span<byte> buffer, long offset) =>
             inner.Read(buffer[..owner.Cached(buffer.Length)], offset);
+
+        public bool ReadAhead(long offset, long length)
+        {
+            owner.ReadAheads.Enqueue((offset, length, owner.Count(FileOperation.Read)));
+            return true;
+        }
 
         public void Write(ReadOnlySpan<byte> bytes, long offset)
         {

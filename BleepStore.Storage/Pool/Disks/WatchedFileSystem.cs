@@ -171,6 +171,12 @@ internal sealed class WatchedFileSystem(IFileSystem inner, DiskHealth health, st
             return call is null ? 0 : file.ReadCached(buffer, offset);
         }
 
+        public bool ReadAhead(long offset, long length)
+        {
+            using var call = health.Enter();
+            return file.ReadAhead(offset, length);
+        }
+
         public void Write(ReadOnlySpan<byte> bytes, long offset)
         {
             using var call = health.Enter();

@@ -54,8 +54,8 @@ public sealed class RecentWritesTests : IAsyncDisposable
             Token
         );
 
-        // After 4 MiB, after 8 MiB, and after the sync.
-        _store.FileSystem.Forgotten.ShouldBe(Enumerable.Repeat(huge.Id.ToString(), 3));
+        // After 8 MiB, and after the sync.
+        _store.FileSystem.Forgotten.ShouldBe(Enumerable.Repeat(huge.Id.ToString(), 2));
     }
 
     [Fact]
