@@ -3,7 +3,6 @@ using BleepStore.Configuration.Declarations;
 using BleepStore.Configuration.Reading;
 using BleepStore.Configuration.Sections;
 using BleepStore.Configuration.Sources;
-using BleepStore.Storage.Pool.Disks;
 using Microsoft.Extensions.Configuration;
 
 namespace BleepStore.Configuration;
@@ -179,22 +178,18 @@ internal static class ConfigurationLoader
         var queue = QueueOptions.Read(settings, environment);
         CredentialOptions auth;
         StorageOptions storage;
-        MetadataOptions metadata;
         var options = new BleepStoreOptions
         {
             Server = ServerOptions.Read(settings, queue),
             Auth = auth = CredentialOptions.Read(settings),
             Cluster = cluster,
-            Metadata = metadata = MetadataOptions.Read(settings, folder, environment, cluster),
+            Metadata = MetadataOptions.Read(settings, folder, environment, cluster),
             Storage = storage = StorageOptions.Read(settings, folder),
             Encryption = EncryptionOptions.Read(settings, environment, auth),
             Limits = LimitsOptions.Read(settings),
             Lifecycle = LifecycleOptions.Read(settings),
             Queue = queue,
-            Scrub = ScrubSection.Read(
-                settings,
-                hasPool: (cluster is not null && !storage.IsRemote) || HasPool(storage, metadata)
-            ),
+            Scrub = ScrubSection.Read(settings, storage.Backend),
             Backup = BackupSection.Read(settings),
             Replication = new(settings.Read("replication.rate", 0L, SettingTypes.Size(0, long.MaxValue))),
             Observability = ObservabilityOptions.Read(settings),
@@ -233,12 +228,4 @@ internal static class ConfigurationLoader
                 MissingSettings = settings.MissingSettings,
             };
     }
-
-    // A server keeps using the disks that it has recorded, even if the configuration lists none.
-    private static bool HasPool(StorageOptions storage, MetadataOptions metadata) =>
-        storage.Backend == StorageBackend.Local
-        && (
-            !storage.Disks.IsEmpty
-            || File.Exists(Path.Join(Path.GetDirectoryName(metadata.SqlitePath), KnownDisks.FileName))
-        );
 }

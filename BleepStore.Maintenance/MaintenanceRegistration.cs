@@ -11,6 +11,8 @@ using BleepStore.Metadata;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Pipeline;
+using BleepStore.Storage.Local;
+using BleepStore.Storage.Pool;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace BleepStore.Maintenance;
@@ -72,6 +74,10 @@ internal static class MaintenanceRegistration
         services.AddSingleton<RecallScan>();
         services.AddSingleton<TierRecall>();
         services.AddSingleton<AccessLogDelivery>();
+        services.AddSingleton(provider =>
+            provider.GetService<PoolObjectStorage>()?.Context.Clients ?? new ClientTraffic(TimeProvider.System)
+        );
+        services.AddSingleton<IRequestObserver, ClientObserver>();
         services.TryAddSingleton<IntegrityChecks>();
         services.AddSingleton<IHealthCondition>(provider => provider.GetRequiredService<IntegrityChecks>());
         services.AddSingleton<IHealthCondition, JobsCondition>();

@@ -25,7 +25,7 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
 
     private ValueTask<AdminResponse> StartScrubAsync(AdminRequest request, CancellationToken cancellationToken)
     {
-        var rate = options.Rate;
+        var rate = options.TotalRate(checks.ScrubbedDisks);
         if (request.Query("rate") is { } text && !ByteSizes.TryParse(text, out rate))
         {
             return ValueTask.FromResult(

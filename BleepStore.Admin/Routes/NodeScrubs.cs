@@ -140,7 +140,7 @@ internal sealed class NodeScrubs(OpenedStore store, IntegrityChecks checks, Scru
 
         var rate = long.TryParse(query["rate"].ToString(), CultureInfo.InvariantCulture, out var given)
             ? given
-            : options.Rate;
+            : options.TotalRate(checks.ScrubbedDisks);
         var started = checks.TryStartScrub(
             rate,
             query["checksums"] == bool.TrueString,

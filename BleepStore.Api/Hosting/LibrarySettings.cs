@@ -49,7 +49,7 @@ internal static class LibrarySettings
     public static MaintenanceSettings ForMaintenance(BleepStoreOptions options, OpenedStore store) =>
         new(options.Limits.UploadLease, IsWritable: !options.Server.IsReadOnly)
         {
-            Scrub = options.Scrub,
+            Scrub = ScrubMounts.Apply(options, store.Disks?.RealPaths),
             HasDirectory = options.ExternalUsers.Ldap is not null,
             HasTiers = !options.Tiers.IsEmpty,
             Shared = store.Metadata.IsShared ? SharedSettings.Follow(options) : null,

@@ -57,15 +57,15 @@ internal static class OpenedStoreRegistration
         {
             services.AddSingleton(pool);
             services.AddSingleton(disks);
-            var directory = options.Server.IsReadOnly
-                ? null
-                : options.Cluster?.Directory ?? Path.GetDirectoryName(new DiskLocations(options).ListPath);
-            services.AddSingleton(_ => new ScrubProgress(
-                directory is null ? null : Path.Join(directory, "scrub.json"),
-                environment.Time
-            ));
         }
 
+        var directory = options.Server.IsReadOnly
+            ? null
+            : options.Cluster?.Directory ?? Path.GetDirectoryName(new DiskLocations(options).ListPath);
+        services.AddSingleton(_ => new ScrubProgress(
+            directory is null ? null : Path.Join(directory, "scrub.json"),
+            environment.Time
+        ));
         if (store.Cluster is { } node)
         {
             services.AddCluster(node);

@@ -99,19 +99,23 @@ internal sealed record LimitsOptions
 /// <summary>Reads the <c>scrub</c> section.</summary>
 internal static class ScrubSection
 {
-    private const long DefaultRate = 20L << 20;
+    // Reads a full disk of 16 TB in about a week.
+    private const long DefaultRatePerDisk = 25L << 20;
 
-    private static readonly TimeSpan PoolInterval = TimeSpan.FromDays(30);
+    private static readonly TimeSpan DefaultInterval = TimeSpan.FromDays(30);
 
-    /// <summary>
-    /// Reads the section. A scrub checks stored data for corruption. By default, scrubs are scheduled only if the store has a disk pool,
-    /// because other storage has no redundant data for repairs.
-    /// </summary>
-    public static ScrubOptions Read(SettingReader settings, bool hasPool) =>
+    /// <summary>Reads the section. By default, only data on local disks is scrubbed, because a cloud provider charges for reads.</summary>
+    public static ScrubOptions Read(SettingReader settings, StorageBackend backend) =>
         new()
         {
-            Interval = settings.Read("scrub.interval", hasPool ? PoolInterval : TimeSpan.Zero, SettingTypes.Duration),
-            Rate = settings.Read("scrub.rate", DefaultRate, SettingTypes.Size(0, long.MaxValue)),
+            Interval = settings.Read(
+                "scrub.interval",
+                backend is StorageBackend.Local or StorageBackend.Sqlite ? DefaultInterval : TimeSpan.Zero,
+                SettingTypes.Duration
+            ),
+            IsIntervalDefault = settings.OriginOf("scrub.interval") is null,
+            Rate = settings.Read("scrub.rate", DefaultRatePerDisk, SettingTypes.Size(0, long.MaxValue)),
+            IsRatePerDisk = settings.OriginOf("scrub.rate") is null,
             ReadsTiers = settings.Read("scrub.tiers", false, SettingTypes.Flag),
         };
 }

@@ -5,6 +5,9 @@ using BleepStore.Storage;
 
 namespace BleepStore.Maintenance.Integrity;
 
+/// <summary>A key whose inline bodies have all been verified, like those of all earlier keys and buckets.</summary>
+internal sealed record InlinePosition(string Bucket, string Key);
+
 /// <summary>
 /// Verifies inline bodies (object data stored in the metadata). <see cref="Scrubber"/> finds all other data through the index of blobs.
 /// Inline bodies are not in that index, so this class scans the object and part records to find them.
@@ -13,22 +16,22 @@ internal sealed class InlineScrub(
     IMetadataStore metadata,
     StoreScanner scanner,
     SegmentProbe probe,
-    bool withChecksums,
+    ScrubSettings settings,
     CheckRun run
 )
 {
     public async ValueTask RunAsync(CancellationToken cancellationToken)
     {
+        var after = settings.InlineAfter;
         await foreach (var bucket in scanner.BucketsAsync(cancellationToken))
         {
-            await foreach (var page in scanner.VersionsAsync(bucket.BucketId, cancellationToken))
+            if (after is not null && string.CompareOrdinal(bucket.Name, after.Bucket) < 0)
             {
-                foreach (var row in page)
-                {
-                    await ReadAsync(bucket, row.Version, cancellationToken);
-                }
+                continue;
             }
 
+            var key = after is not null && after.Bucket == bucket.Name ? after.Key : null;
+            await ReadVersionsAsync(bucket, key, cancellationToken);
             await foreach (var upload in scanner.UploadsAsync(bucket.BucketId, cancellationToken))
             {
                 await ReadPartsAsync(
@@ -40,6 +43,27 @@ internal sealed class InlineScrub(
                     cancellationToken
                 );
             }
+        }
+    }
+
+    private async ValueTask ReadVersionsAsync(BucketRecord bucket, string? after, CancellationToken cancellationToken)
+    {
+        string? previous = null;
+        await foreach (var page in scanner.VersionsAsync(bucket.BucketId, after, cancellationToken))
+        {
+            foreach (var row in page)
+            {
+                // A key is finished only when the next one begins, because its versions can span pages.
+                if (previous is not null && previous != row.Version.Key)
+                {
+                    settings.OnInlineCheckpoint?.Invoke(new InlinePosition(bucket.Name, previous));
+                }
+
+                previous = row.Version.Key;
+                await ReadAsync(bucket, row.Version, cancellationToken);
+            }
+
+            run.Job?.ReportProgress();
         }
     }
 
@@ -110,7 +134,7 @@ internal sealed class InlineScrub(
                 await probe.ProbeWholeAsync(
                     segment,
                     encryption,
-                    withChecksums ? digests : null,
+                    settings.WithChecksums ? digests : null,
                     run,
                     cancellationToken
                 ) is

@@ -3,7 +3,9 @@ using BleepStore.Maintenance.Background;
 using BleepStore.Metadata;
 using BleepStore.S3.Content.Reading;
 using BleepStore.Storage;
+using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Maintenance.Integrity;
@@ -24,6 +26,8 @@ internal sealed partial class IntegrityChecks : IHealthCondition
     private readonly ILogger<IntegrityChecks> _logger;
     private readonly PoolObjectStorage? _pool;
     private readonly StorageTiers _tiers;
+    private readonly ClientTraffic? _clients;
+    private volatile bool _isShuttingDown;
     private long _errorsAtScrubStart;
     private long _clearedErrors;
 
@@ -38,9 +42,11 @@ internal sealed partial class IntegrityChecks : IHealthCondition
         ILogger<IntegrityChecks> logger,
         ScrubProgress? progress = null,
         PoolObjectStorage? pool = null,
-        StorageTiers? tiers = null
+        StorageTiers? tiers = null,
+        ClientTraffic? clients = null
     )
     {
+        _clients = clients;
         Progress = progress ?? new ScrubProgress(path: null, time);
         _pool = pool;
         _tiers = tiers ?? StorageTiers.None;
@@ -70,6 +76,10 @@ internal sealed partial class IntegrityChecks : IHealthCondition
     /// True if the store uses a disk pool. A scrub then verifies only the data on this node's disks, so every node must run its own scrub.
     /// </summary>
     public bool IsScrubPerNode => _pool is not null;
+
+    /// <summary>The number of disks that a scrub reads at once. Storage without a pool counts as one.</summary>
+    public int ScrubbedDisks =>
+        Math.Max(1, _pool?.Context.DiskSet.Disks.OfType<ILocalDisk>().Count(disk => disk.Status.IsOnline) ?? 1);
 
     /// <summary>The pool's disks that no check can read now.</summary>
     public string[] OfflineDisks => _pool is null ? [] : new ShardScrub(_pool).ListOfflineDisks();
@@ -114,6 +124,8 @@ internal sealed partial class IntegrityChecks : IHealthCondition
                 ScrubAsync(
                     new ScrubSettings(bytesPerSecond, withChecksums, fromStart ? null : ScrubbedUpTo?.Value, readsTiers)
                     {
+                        InlineAfter = fromStart ? null : Progress.InlineAfter,
+                        OnInlineCheckpoint = Progress.AdvanceInline,
                         Tiers = _tiers,
                         IsSuspect = _corruption.Includes,
                         LeavesTiers = leavesTiers,
@@ -147,9 +159,10 @@ internal sealed partial class IntegrityChecks : IHealthCondition
     /// <summary>Starts to verify this node's metadata replica. Returns null if that is already running.</summary>
     public CheckRun? TryStartReplicaCheck() => Replica.TryStart((_, token) => _metadata.VerifyAsync(token).AsTask());
 
-    /// <summary>Cancels running checks and waits for them to end.</summary>
+    /// <summary>Cancels running checks for a shutdown, and waits for them to end.</summary>
     public async Task StopAsync()
     {
+        _isShuttingDown = true;
         await Scrub.StopAsync();
         await Fsck.StopAsync();
         await Replica.StopAsync();
@@ -163,12 +176,14 @@ internal sealed partial class IntegrityChecks : IHealthCondition
         CancellationToken cancellationToken
     )
     {
-        if (settings.After is null)
+        ClientTraffic.Current = _clients;
+        if (!settings.IsResumed)
         {
             _errorsAtScrubStart = Errors;
+            Progress.Reset();
         }
 
-        var owned = ListOwnedTiers(settings.After is null && readsTiers);
+        var owned = ListOwnedTiers(!settings.IsResumed && readsTiers);
         try
         {
             await new Scrubber(_metadata, _reader, _readers, _time, _pool).RunAsync(
@@ -194,6 +209,11 @@ internal sealed partial class IntegrityChecks : IHealthCondition
         }
         finally
         {
+            if (!_isShuttingDown)
+            {
+                Progress.Stop();
+            }
+
             Progress.Save();
         }
     }

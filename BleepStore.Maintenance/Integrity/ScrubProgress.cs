@@ -6,7 +6,7 @@ using BleepStore.Storage;
 namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>The position of the current scrub (a verification of all object data) and the time of the last complete one.</summary>
-/// <remarks>The progress file is not synced, and write errors are ignored. Losing the file only causes data to be verified again.</remarks>
+/// <remarks>Write errors are ignored. Losing the file only causes data to be verified again.</remarks>
 internal sealed partial class ScrubProgress
 {
     private static readonly TimeSpan SaveInterval = TimeSpan.FromSeconds(1);
@@ -22,9 +22,14 @@ internal sealed partial class ScrubProgress
     {
         _path = path;
         _time = time;
-        _state = Load(path) ?? new State(time.GetUtcNow(), CompletedAt: null, After: null);
-        Save();
+        var saved = Load(path);
+        IsNew = saved is null;
+        _state = saved ?? new State(time.GetUtcNow(), CompletedAt: null, After: null);
+        _savedAt = time.GetTimestamp();
     }
+
+    /// <summary>True if no progress was saved before this server started.</summary>
+    public bool IsNew { get; }
 
     public DateTimeOffset? CompletedAt => _state.CompletedAt;
 
@@ -35,16 +40,25 @@ internal sealed partial class ScrubProgress
     /// <summary>The blob after which the next scrub resumes, or null to start from the beginning.</summary>
     public BlobId? After => BlobId.TryParse(_state.After, out var id) ? id : null;
 
-    public void Advance(UInt128 blob)
-    {
-        _state = _state with { After = new BlobId(blob).ToString() };
-        if (_time.GetElapsedTime(_savedAt) >= SaveInterval)
-        {
-            Save();
-        }
-    }
+    /// <summary>The key after which the scrub of the inline bodies resumes, or null to start from the beginning.</summary>
+    public InlinePosition? InlineAfter => _state.Inline;
 
-    public void Complete() => _state = _state with { CompletedAt = _time.GetUtcNow(), After = null };
+    public bool IsUnfinished => After is not null || InlineAfter is not null;
+
+    /// <summary>True if the unfinished scrub neither failed nor was stopped by an operator.</summary>
+    public bool IsInterrupted => IsUnfinished && _state.IsRunning;
+
+    public void Advance(UInt128 blob) => Update(_state with { After = new BlobId(blob).ToString(), IsRunning = true });
+
+    public void AdvanceInline(InlinePosition position) => Update(_state with { Inline = position, IsRunning = true });
+
+    /// <summary>Forgets the position.</summary>
+    public void Reset() => _state = _state with { After = null, Inline = null };
+
+    /// <summary>Keeps the position, but clears <see cref="IsInterrupted"/>.</summary>
+    public void Stop() => _state = _state with { IsRunning = false };
+
+    public void Complete() => _state = _state with { CompletedAt = _time.GetUtcNow(), After = null, Inline = null };
 
     public void Save()
     {
@@ -56,7 +70,8 @@ internal sealed partial class ScrubProgress
 
         try
         {
-            DurableFile.Write(_path, JsonSerializer.Serialize(_state, StateJson.Default.State));
+            // The file can contain an object's key.
+            DurableFile.Write(_path, JsonSerializer.Serialize(_state, StateJson.Default.State), isPrivate: true);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -78,7 +93,22 @@ internal sealed partial class ScrubProgress
         }
     }
 
-    private sealed record State(DateTimeOffset CreatedAt, DateTimeOffset? CompletedAt, string? After);
+    private void Update(State state)
+    {
+        _state = state;
+        if (_time.GetElapsedTime(_savedAt) >= SaveInterval)
+        {
+            Save();
+        }
+    }
+
+    private sealed record State(
+        DateTimeOffset CreatedAt,
+        DateTimeOffset? CompletedAt,
+        string? After,
+        InlinePosition? Inline = null,
+        bool IsRunning = false
+    );
 
     [JsonSerializable(typeof(State))]
     private sealed partial class StateJson : JsonSerializerContext;

@@ -26,6 +26,14 @@ internal sealed record ScrubSettings(
 {
     public StorageTiers Tiers { get; init; } = StorageTiers.None;
 
+    /// <summary>The object after which the scrub of the inline bodies resumes, or null to start from the beginning.</summary>
+    public InlinePosition? InlineAfter { get; init; }
+
+    /// <summary>Invoked with each finished key during the scrub of the inline bodies.</summary>
+    public Action<InlinePosition>? OnInlineCheckpoint { get; init; }
+
+    public bool IsResumed => After is not null || InlineAfter is not null;
+
     /// <summary>Selects the blobs in tiers that are read in any case, because they were found to be corrupt.</summary>
     public Func<BlobId, bool>? IsSuspect { get; init; }
 
@@ -75,57 +83,84 @@ internal sealed class Scrubber(
         var probe = new SegmentProbe(reader.WithInlineBodiesFrom(readAhead.FindInlineBodyAsync), throttle, tiers);
         var expected = (await metadata.CountAllAsync(cancellationToken)).Bytes;
         run.AddLimitation(settings.OmitsOfflineDisks ? null : _shards?.FindLimitation());
-        run.Begin("bytes", settings.After is null ? expected : 0);
+        run.Begin("bytes", settings.IsResumed ? 0 : expected);
+
+        // The repair of one blob also repairs and reports its links, whose shards may have been read already.
+        var repairedLinks = new HashSet<BlobId>();
         await foreach (var page in ListOwnersAsync(settings.After, cancellationToken))
         {
-            await foreach (var (owner, owned) in PinAsync(page, segments, cancellationToken))
+            await foreach (var batch in PinAsync(page, segments, cancellationToken))
             {
-                cancellationToken.ThrowIfCancellationRequested();
-                if (
-                    owned is not null
-                    && (owned.Segment.Tier is not null || _shards?.Covers(ContentWriter.ToBlob(owned.Segment)) != false)
-                )
+                repairedLinks.Clear();
+                var pooled = ListInPrimaryStorage(batch.Select(static blob => blob.Segment));
+                await using var queue = _shards is null
+                    ? null
+                    : new ShardScrubQueue(_shards, pooled, throttle, cancellationToken);
+                foreach (var (owner, owned) in batch)
                 {
-                    run.CountRecord();
-                    run.CountBlob();
-                    // If verification fails, confirm that the blob is still in use, because a client may have just deleted or replaced it.
-                    // For a part of a multipart upload, check the garbage collection queue first and the part's record second. Garbage
-                    // collection removes the record before the queue entry, so at least one of the two checks sees the deletion.
-                    if (
-                        (
-                            await VerifyAsync(owned, settings, probe, throttle, run, cancellationToken)
-                            ?? (
-                                settings.WithChecksums
-                                    ? await JoinedDigests.FindErrorAsync(reader, owned, throttle, cancellationToken)
-                                    : null
-                            )
-                        )
-                            is { } fault
-                        && (owner.UploadId is null || !await garbage.ContainsAsync(owner, cancellationToken))
-                        && await segments.FindAsync(owner, cancellationToken) is not null
-                    )
+                    cancellationToken.ThrowIfCancellationRequested();
+                    if (owned is not null)
                     {
-                        var location = await owners.LocateAsync(owner, owned, cancellationToken);
-                        run.Report(
-                            new Finding(fault.Kind, location, fault.Detail, new BlobId(owner.BlobId), fault.IsRepaired)
-                        );
-                        await ReportLinksAsync(fault, segments, owners, run, cancellationToken);
+                        await ScrubAsync(owner, owned, queue);
                     }
-                }
 
-                onCheckpoint(owner.BlobId);
+                    onCheckpoint(owner.BlobId);
+                }
             }
         }
 
-        await new InlineScrub(
-            metadata,
-            new StoreScanner(metadata, readers, readAhead),
-            probe,
-            settings.WithChecksums,
-            run
-        ).RunAsync(cancellationToken);
+        var scanner = new StoreScanner(metadata, readers, readAhead);
+        await new InlineScrub(metadata, scanner, probe, settings, run).RunAsync(cancellationToken);
         tiers.Finish(run, reportsUnread: !settings.LeavesTiers);
+
+        async Task ScrubAsync(BlobOwner owner, OwnedSegment owned, ShardScrubQueue? queue)
+        {
+            var id = new BlobId(owner.BlobId);
+            ShardVerdict? verdict = null;
+            if (queue is not null && owned.Segment.Tier is null)
+            {
+                verdict = await queue.TakeAsync();
+                if (verdict is null)
+                {
+                    return;
+                }
+            }
+
+            run.CountRecord();
+            run.CountBlob();
+            if (verdict is { } found && repairedLinks.Contains(id))
+            {
+                verdict = found with { Damaged = 0 };
+            }
+
+            var error = await VerifyAsync(owned, verdict, settings, probe, run, cancellationToken);
+            if (error is null && settings.WithChecksums)
+            {
+                error = await JoinedDigests.FindErrorAsync(reader, owned, throttle, cancellationToken);
+            }
+
+            // If verification fails, confirm that the blob is still in use, because a client may have just deleted or replaced it.
+            // For a part of a multipart upload, check the garbage collection queue first and the part's record second. Garbage
+            // collection removes the record before the queue entry, so at least one of the two checks sees the deletion.
+            if (
+                error is { } fault
+                && (owner.UploadId is null || !await garbage.ContainsAsync(owner, cancellationToken))
+                && await segments.FindAsync(owner, cancellationToken) is not null
+            )
+            {
+                var location = await owners.LocateAsync(owner, owned, cancellationToken);
+                run.Report(new Finding(fault.Kind, location, fault.Detail, id, fault.IsRepaired));
+                await ReportLinksAsync(fault, segments, owners, run, cancellationToken);
+                repairedLinks.UnionWith(fault.RepairedLinks ?? []);
+            }
+        }
     }
+
+    private static IEnumerable<StoredBlob> ListInPrimaryStorage(IEnumerable<OwnedSegment?> segments) =>
+        segments
+            .OfType<OwnedSegment>()
+            .Where(static owned => owned.Segment.Tier is null)
+            .Select(static owned => ContentWriter.ToBlob(owned.Segment));
 
     private async IAsyncEnumerable<IEnumerable<BlobOwner>> ListOwnersAsync(
         UInt128? after,
@@ -163,24 +198,21 @@ internal sealed class Scrubber(
     }
 
     /// <summary>
-    /// Looks up the blobs' records, in batches if the database is remote. The blobs of a batch stay pinned until the caller has enumerated
-    /// the whole batch.
+    /// Looks up the blobs' records, in batches if the database is remote or several disks are read at once. The blobs of a batch stay pinned
+    /// until the caller asks for the next batch.
     /// </summary>
-    private async IAsyncEnumerable<(BlobOwner Owner, OwnedSegment? Segment)> PinAsync(
+    private async IAsyncEnumerable<(BlobOwner Owner, OwnedSegment? Segment)[]> PinAsync(
         IEnumerable<BlobOwner> owners,
         OwnedSegments segments,
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        foreach (var batch in owners.Chunk(metadata.IsShared ? StoreScanner.RecordsPerPage : 1))
+        foreach (var batch in owners.Chunk(metadata.IsShared || _shards is not null ? StoreScanner.RecordsPerPage : 1))
         {
             using var holder = readers.Enter(metadata.PublishedSequence);
             var found = await segments.FindAsync(batch, cancellationToken);
             holder.KeepOnly(HeldContent.Of([.. found.Select(blob => blob.Segment?.Segment).OfType<Segment>()]));
-            foreach (var blob in found)
-            {
-                yield return blob;
-            }
+            yield return found;
         }
     }
 
@@ -212,30 +244,33 @@ internal sealed class Scrubber(
         }
     }
 
+    /// <summary>Reads a blob as a client would, unless its shards are known to be intact, and repairs its damaged shards.</summary>
+    /// <param name="verdict">The state of the blob's shards, or null if the blob is not in a pool.</param>
     private async ValueTask<SegmentError?> VerifyAsync(
         OwnedSegment owned,
+        ShardVerdict? verdict,
         ScrubSettings settings,
         SegmentProbe probe,
-        BandwidthLimiter throttle,
         CheckRun run,
         CancellationToken cancellationToken
     )
     {
         var digests = settings.WithChecksums ? owned.Digests : null;
-        if (_shards is null || owned.Segment.Tier is not null)
+        if (verdict is not { } shards)
         {
             return await ProbeAsync();
         }
 
-        var blob = ContentWriter.ToBlob(owned.Segment);
-        var (bytes, damaged, isInDoubt) = await _shards.VerifyAsync(blob, cancellationToken);
-        await throttle.WaitAsync(bytes, cancellationToken);
-
         // Progress is measured in bytes of object data. If ProbeAsync runs, it counts those bytes, so do not count them twice.
-        var isProbed = settings.WithChecksums || isInDoubt;
+        var blob = ContentWriter.ToBlob(owned.Segment);
+        var isProbed = settings.WithChecksums || shards.IsInDoubt;
         run.CountBytes(isProbed ? 0 : blob.Length);
-        return (isProbed ? await ProbeAsync() : null)
-            ?? (damaged > 0 ? await _shards.RepairAsync(blob.Id, damaged, cancellationToken) : null);
+        if (isProbed && await ProbeAsync() is { } error)
+        {
+            return error;
+        }
+
+        return shards.Damaged > 0 ? await _shards!.RepairAsync(blob.Id, shards.Damaged, cancellationToken) : null;
 
         ValueTask<SegmentError?> ProbeAsync() =>
             probe.ProbeWholeAsync(owned.Segment, owned.Encryption, digests, run, cancellationToken);

@@ -204,6 +204,7 @@ internal sealed class SegmentProbe(ObjectReader reader, BandwidthLimiter throttl
             {
                 run.CountBytes(count);
                 await throttle.WaitAsync(count, cancellationToken);
+                await ClientTraffic.YieldAsync(cancellationToken);
             }
 
             return total == length

@@ -6,6 +6,11 @@ using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Maintenance.Integrity;
 
+/// <summary>The result of reading a blob's shards.</summary>
+/// <param name="Damaged">The number of corrupt or missing shards.</param>
+/// <param name="IsInDoubt">True if the blob may be unreadable.</param>
+internal readonly record struct ShardVerdict(int Damaged, bool IsInDoubt);
+
 /// <summary>
 /// Verifies and repairs the shards (erasure-coded pieces) of a blob that are on this node. A normal read is not enough: it silently works
 /// around a corrupt shard, and it does not check the parity shards.
@@ -62,27 +67,34 @@ internal sealed class ShardScrub(PoolObjectStorage pool)
         ];
     }
 
-    /// <summary>Returns the bytes read, the number of damaged shards, and whether the blob may be unreadable.</summary>
-    public async ValueTask<(long Bytes, int Damaged, bool IsInDoubt)> VerifyAsync(
-        StoredBlob blob,
-        CancellationToken cancellationToken
-    )
+    /// <summary>Returns the number of bytes that <see cref="VerifyAsync"/> will read.</summary>
+    public long Measure(StoredBlob blob)
     {
         try
         {
-            var (bytes, damaged) = await pool.ScrubAsync(blob, cancellationToken);
+            return pool.Verifier.Measure(blob);
+        }
+        catch (BlobCorruptException)
+        {
+            return 0;
+        }
+    }
+
+    /// <summary>Reads a blob's shards on this node, and queues the damaged ones for repair.</summary>
+    public async Task<ShardVerdict> VerifyAsync(StoredBlob blob, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var (bytes, damaged) = await pool.Verifier.VerifyAsync(blob, cancellationToken);
             var layout = pool.Context.Layout;
-            return (
-                bytes,
-                damaged,
-                damaged > 0 || (blob.Backend == pool.Name ? layout.MarginOf(layout.PlacementOf(blob)) < 0 : bytes == 0)
-            );
+            var mayBeLost = blob.Backend == pool.Name ? layout.MarginOf(layout.PlacementOf(blob)) < 0 : bytes == 0;
+            return new ShardVerdict(damaged, IsInDoubt: damaged > 0 || mayBeLost);
         }
         catch (BlobCorruptException)
         {
             // The blob's locator (the string that records where its shards are) is malformed. Return IsInDoubt = true, so that the caller
             // reads the blob and reports the resulting error.
-            return (0, 0, true);
+            return new ShardVerdict(Damaged: 0, IsInDoubt: true);
         }
     }
 

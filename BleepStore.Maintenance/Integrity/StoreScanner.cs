@@ -19,15 +19,22 @@ internal sealed class StoreScanner(IMetadataStore metadata, ReaderRegistry reade
         metadata.EnumerateBucketsAsync(cancellationToken);
 
     /// <summary>All versions of a bucket's objects, and its delete markers.</summary>
+    public IAsyncEnumerable<ImmutableArray<ListedVersion>> VersionsAsync(
+        long bucketId,
+        CancellationToken cancellationToken
+    ) => VersionsAsync(bucketId, after: null, cancellationToken);
+
+    /// <summary>The versions and delete markers of the keys that follow <paramref name="after"/>.</summary>
     public async IAsyncEnumerable<ImmutableArray<ListedVersion>> VersionsAsync(
         long bucketId,
+        string? after,
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
         var query = new VersionListQuery(
             Prefix: "",
             Delimiter: "",
-            KeyMarker: null,
+            KeyMarker: after,
             VersionIdMarker: null,
             RecordsPerPage
         );

@@ -64,7 +64,25 @@ internal static class NetworkFileSystem
         return null;
     }
 
-    private static string Resolve(string path)
+    /// <summary>Returns the type of the file system that holds a path, or null if it is unknown. Only Linux knows the types of local ones.</summary>
+    /// <param name="path">A path without symbolic links.</param>
+    /// <param name="mountTable">Replaces the system's table.</param>
+    public static string? FindKind(string path, IEnumerable<string>? mountTable)
+    {
+        try
+        {
+            return mountTable is not null || OperatingSystem.IsLinux()
+                ? MountEntry.Find(mountTable ?? File.ReadLines(MountEntry.TablePath), path)?.Type
+                : FindRemoteKind(path, mountTable: null);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Resolves a path's symbolic links, if that is possible.</summary>
+    public static string Resolve(string path)
     {
         try
         {
@@ -76,14 +94,15 @@ internal static class NetworkFileSystem
         }
     }
 
-    private static string? FindRemoteKind(string path, IEnumerable<string>? mountTable)
+    /// <summary>Like <see cref="FindKind"/>, but returns null unless the file system is a network file system.</summary>
+    public static string? FindRemoteKind(string path, IEnumerable<string>? mountTable)
     {
         try
         {
             // .NET reports an automount as "autofs", and takes that and local FUSE drives for network file systems.
             if (mountTable is not null || OperatingSystem.IsLinux())
             {
-                var kind = MountEntry.Find(mountTable ?? File.ReadLines(MountEntry.TablePath), path)?.Type;
+                var kind = FindKind(path, mountTable);
                 return Array.Find(RemoteKinds, remote => remote == kind);
             }
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Layout;
 using BleepStore.Storage.Pool.Repair;
@@ -37,6 +38,9 @@ internal sealed partial class PoolContext(
     public ReleaseClock ReleaseClock { get; } = new(time);
 
     public RunningWrites Writes { get; } = new(time);
+
+    /// <summary>Uses the system's clock, because it divides the time of real disks.</summary>
+    public ClientTraffic Clients { get; } = new(TimeProvider.System);
 
     /// <summary>
     /// The cutoff time for deleting shards. A shard is kept if its deletion was queued after this time, because the latest metadata

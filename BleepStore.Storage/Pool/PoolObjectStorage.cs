@@ -27,6 +27,7 @@ internal sealed class PoolObjectStorage : IObjectStorage
     {
         Context = context;
         Damage = new DamageReports(context);
+        Verifier = new ShardVerifier(context, Damage);
         Repairer = new BlobRepairer(context);
         Dispatcher = new RepairDispatcher(context, Repairer);
         Deleter = new PoolDeleter(context);
@@ -82,6 +83,8 @@ internal sealed class PoolObjectStorage : IObjectStorage
     public PoolContext Context { get; }
 
     public DamageReports Damage { get; }
+
+    public ShardVerifier Verifier { get; }
 
     public BlobRepairer Repairer { get; }
 
@@ -248,40 +251,6 @@ internal sealed class PoolObjectStorage : IObjectStorage
     public bool HasLocalShard(StoredBlob blob) =>
         Context.Layout is var layout
         && layout.PlacementOf(blob).Slots.Any(slot => layout.Find(slot.Disk) is ILocalDisk);
-
-    /// <summary>Verifies a blob's shards on this node's online disks, including parity, and queues a repair if any are corrupt or missing.</summary>
-    /// <returns>The number of bytes read and the number of damaged shards.</returns>
-    public async ValueTask<(long Bytes, int Damaged)> ScrubAsync(StoredBlob blob, CancellationToken cancellationToken)
-    {
-        var layout = Context.Layout;
-        var bytes = 0L;
-        var damaged = 0;
-        foreach (var (id, shard) in layout.PlacementOf(blob).ListShards(blob.Id, blob.Length))
-        {
-            if (
-                layout.Find(id) is ILocalDisk { Status.IsOnline: true } disk
-                && await BlobRepairer.TryVerifyAsync(disk, shard, cancellationToken) is { } state
-            )
-            {
-                // If a blob predates the pool, its placement lists every disk that might hold it. A missing replica of such a blob is
-                // therefore not damage.
-                var isDamaged = state == ShardState.Corrupt || (state == ShardState.Missing && blob.Backend == Name);
-                bytes += state == ShardState.Missing ? 0 : shard.Length;
-                damaged += isDamaged && await Damage.RecordAsync(id, shard, cancellationToken) ? 1 : 0;
-            }
-        }
-
-        if (
-            layout.Map is { IsSurveyed: true, IsSurveyLimited: true }
-            && blob.Backend == Name
-            && !Context.Options.IsReadOnly
-        )
-        {
-            await PoolSurvey.QueueIfMissedAsync(Context, layout, blob, cancellationToken);
-        }
-
-        return (bytes, damaged);
-    }
 
     public ValueTask DisposeAsync() => Context.DiskSet.DisposeAsync();
 }

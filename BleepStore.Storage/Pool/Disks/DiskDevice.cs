@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+
 namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>The mount that contains a directory.</summary>
@@ -9,6 +11,8 @@ internal sealed record MountPoint(string Path, bool IsWhole);
 internal static class DiskDevice
 {
     private const string MountTable = MountEntry.TablePath;
+
+    private static readonly ConcurrentDictionary<string, bool> SolidState = new(StringComparer.Ordinal);
 
     private static StringComparison PathComparison =>
         OperatingSystem.IsWindows() ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal;
@@ -39,6 +43,10 @@ internal static class DiskDevice
             ? File.ReadAllText(drive).Trim()
             : device;
     }
+
+    /// <summary>Returns true if Linux reports that a device does not rotate. Many virtual disks claim that they do.</summary>
+    /// <param name="device">The result of <see cref="Of"/>.</param>
+    public static bool IsSolidState(string device) => SolidState.GetOrAdd(device, ReadIsSolidState);
 
     /// <summary>Returns the device number of the innermost mount that contains a path.</summary>
     public static string? Find(IEnumerable<string> mountTable, string path) =>
@@ -73,6 +81,19 @@ internal static class DiskDevice
                 || Path.EndsInDirectorySeparator(path.AsSpan(0, directory.Length + 1))
             )
         );
+
+    private static bool ReadIsSolidState(string device)
+    {
+        try
+        {
+            var path = $"/sys/dev/block/{device}/queue/rotational";
+            return OperatingSystem.IsLinux() && File.Exists(path) && File.ReadAllText(path).Trim() == "0";
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
 
     private static string? FindDrive(string path) =>
         DriveInfo

@@ -87,6 +87,7 @@ internal sealed class DiskReadStream : ReadOnlyStream
         while (await FillAsync(cancellationToken) > 0)
         {
             _consumed = _filled;
+            await ClientTraffic.YieldAsync(cancellationToken);
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using System.Globalization;
+using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool.Coding;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Layout;
@@ -124,6 +125,9 @@ internal static class ShardWriter
                 uploads.Publish(code.ShardLength(total), isComplete: true);
                 break;
             }
+
+            // A repair pauses between stripes. A pause inside a read would make the source disk look slow.
+            await ClientTraffic.YieldAsync(cancellationToken);
 
             // If the length is unknown, hold back the newest stripe, because it may turn out to be the last.
             var ready = (length is null ? ring.Added - 1 : ring.Added) * Frames.Size;

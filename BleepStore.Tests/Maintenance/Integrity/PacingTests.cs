@@ -42,7 +42,8 @@ public sealed class PacingTests
             checks,
             new ScrubOptions { Interval = TimeSpan.FromDays(7), Rate = 0 },
             Alone(time),
-            new JobRunner(time)
+            new JobRunner(time),
+            NullLogger<ScrubSchedule>.Instance
         );
         await schedule.StartAsync(Token);
         await AdvanceAsync(TimeSpan.FromMinutes(59));
@@ -77,7 +78,8 @@ public sealed class PacingTests
             checks,
             new ScrubOptions { Interval = TimeSpan.Zero, Rate = 0 },
             Alone(time),
-            new JobRunner(time)
+            new JobRunner(time),
+            NullLogger<ScrubSchedule>.Instance
         );
         await schedule.StartAsync(Token);
         await schedule.ExecuteTask.ShouldNotBeNull();

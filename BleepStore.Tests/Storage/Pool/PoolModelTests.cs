@@ -94,7 +94,7 @@ public sealed class PoolModelTests : PoolTest
                 if (holder.Status.IsOnline)
                 {
                     holder.Corrupt(shard, 1);
-                    (await Pool.ScrubAsync(await CurrentAsync(key), Cancellation)).Damaged.ShouldBe(1);
+                    (await Pool.Verifier.VerifyAsync(await CurrentAsync(key), Cancellation)).Damaged.ShouldBe(1);
                 }
 
                 break;

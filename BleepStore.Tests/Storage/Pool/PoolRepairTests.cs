@@ -109,7 +109,7 @@ public sealed class PoolRepairTests : PoolTest
         {
             var (disk, shard) = await ShardAsync(key, index);
             disk.Remove(shard);
-            await Pool.ScrubAsync(await CurrentAsync(key), Cancellation);
+            await Pool.Verifier.VerifyAsync(await CurrentAsync(key), Cancellation);
         }
 
         var (weakest, written) = (await ShardAsync("k38", 0), -1L);
@@ -181,7 +181,7 @@ public sealed class PoolRepairTests : PoolTest
             disk.Corrupt(shard, index * BlobLayout.FrameSize);
         }
 
-        (await Pool.ScrubAsync(blob, Cancellation)).Damaged.ShouldBe((await PlacementAsync("k")).Slots.Length);
+        (await Pool.Verifier.VerifyAsync(blob, Cancellation)).Damaged.ShouldBe((await PlacementAsync("k")).Slots.Length);
         await SettleAsync();
 
         await ShouldBeFullyRedundantAsync(code);
@@ -212,7 +212,7 @@ public sealed class PoolRepairTests : PoolTest
             disk.Corrupt(shard, 0);
         }
 
-        await Pool.ScrubAsync(blob, Cancellation);
+        await Pool.Verifier.VerifyAsync(blob, Cancellation);
 
         (await SettleAsync()).Lost.ShouldBe(new BlobTally(1, Large));
         Disks.ShouldAllBe(disk => disk.Shards.Count == 1);

@@ -276,7 +276,7 @@ public sealed class ShardIndexTests : PoolTest
         SetOnline(disk, isOnline: false);
         await WaitOutTimeoutAsync();
 
-        await Pool.ScrubAsync(await CurrentAsync("key"), Cancellation);
+        await Pool.Verifier.VerifyAsync(await CurrentAsync("key"), Cancellation);
 
         await SettleAsync();
         await ShouldBeFullyRedundantAsync();

@@ -143,6 +143,16 @@ public sealed class TestServerOptions
             settings["storage.backend"] = "memory";
         }
 
+        // A test that skips an hour would start a scrub, whose rate limit then waits for the stopped clock.
+        var hasPool = _settings.Keys.Any(key =>
+            key.StartsWith("storage.disks", StringComparison.Ordinal)
+            || key.StartsWith("cluster.", StringComparison.Ordinal)
+        );
+        if (Time != TimeProvider.System && !HasOwnStore && !hasPool)
+        {
+            settings["scrub.interval"] = "0";
+        }
+
         foreach (var (key, value) in _settings)
         {
             settings[key] = value;

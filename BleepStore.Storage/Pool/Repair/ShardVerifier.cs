@@ -1,0 +1,78 @@
+using System.Collections.Concurrent;
+using BleepStore.Storage.Local;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Status;
+
+namespace BleepStore.Storage.Pool.Repair;
+
+/// <summary>
+/// Reads this node's shards for a scrub. All disks work at once, but each reads one shard at a time, in the order of the calls. Thread-safe.
+/// </summary>
+internal sealed class ShardVerifier(PoolContext pool, DamageReports damage)
+{
+    private readonly ConcurrentDictionary<DiskId, SemaphoreSlim> _turns = new();
+
+    /// <summary>Returns the total length of the shards that <see cref="VerifyAsync"/> would read. Performs no I/O.</summary>
+    public long Measure(StoredBlob blob) => ListOwn(pool.Layout, blob).Sum(static own => own.Shard.Length);
+
+    /// <summary>Verifies a blob's shards on this node's online disks, including parity, and queues a repair if any are corrupt or missing.</summary>
+    /// <returns>The number of bytes read and the number of damaged shards.</returns>
+    public async ValueTask<(long Bytes, int Damaged)> VerifyAsync(StoredBlob blob, CancellationToken cancellationToken)
+    {
+        var layout = pool.Layout;
+        var shards = ListOwn(layout, blob);
+        var states = await Task.WhenAll(shards.Select(own => ReadAsync(own.Disk, own.Shard, cancellationToken)));
+        var bytes = 0L;
+        var damaged = 0;
+        foreach (var ((disk, shard), state) in shards.Zip(states))
+        {
+            // If a blob predates the pool, its placement lists every disk that might hold it. A missing replica of such a blob is
+            // therefore not damage.
+            var isLost = state == ShardState.Missing && blob.Backend == Placement.BackendName;
+            var isDamaged = isLost || state == ShardState.Corrupt;
+            bytes += state is ShardState.Intact or ShardState.Corrupt ? shard.Length : 0;
+            damaged += isDamaged && await damage.RecordAsync(disk.Id, shard, cancellationToken) ? 1 : 0;
+        }
+
+        if (
+            layout.Map is { IsSurveyed: true, IsSurveyLimited: true }
+            && blob.Backend == Placement.BackendName
+            && !pool.Options.IsReadOnly
+        )
+        {
+            await PoolSurvey.QueueIfMissedAsync(pool, layout, blob, cancellationToken);
+        }
+
+        return (bytes, damaged);
+    }
+
+    private static List<(IDisk Disk, Shard Shard)> ListOwn(PoolLayout layout, StoredBlob blob)
+    {
+        var own = new List<(IDisk Disk, Shard Shard)>();
+        foreach (var (id, shard) in layout.PlacementOf(blob).ListShards(blob.Id, blob.Length))
+        {
+            if (layout.Find(id) is ILocalDisk { Status.IsOnline: true } disk)
+            {
+                own.Add((disk, shard));
+            }
+        }
+
+        return own;
+    }
+
+    private async Task<ShardState?> ReadAsync(IDisk disk, Shard shard, CancellationToken cancellationToken)
+    {
+        var turn = _turns.GetOrAdd(disk.Id, static _ => new SemaphoreSlim(1));
+        await turn.WaitAsync(cancellationToken);
+        try
+        {
+            await ClientTraffic.YieldAsync(cancellationToken);
+            return await BlobRepairer.TryVerifyAsync(disk, shard, cancellationToken);
+        }
+        finally
+        {
+            turn.Release();
+        }
+    }
+}
