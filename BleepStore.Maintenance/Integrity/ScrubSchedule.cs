@@ -45,7 +45,7 @@ internal sealed partial class ScrubSchedule(
 
         if (!IsScheduled && checks.Progress.IsInterrupted)
         {
-            Start();
+            BeginScrub();
         }
 
         return base.StartAsync(cancellationToken);
@@ -75,11 +75,11 @@ internal sealed partial class ScrubSchedule(
 
     private async Task ScrubAsync(CancellationToken cancellationToken)
     {
-        Start();
+        BeginScrub();
         _failures = await checks.Scrub.SuperviseAsync(cancellationToken) ? 0 : _failures + 1;
     }
 
-    private void Start() =>
+    private void BeginScrub() =>
         _ = checks.TryStartScrub(
             options.TotalRate(checks.ScrubbedDisks),
             withChecksums: false,

@@ -160,6 +160,8 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
 
     public IEnumerable<FileEntry> List(string directory) => inner.List(directory);
 
+    public IEnumerable<string> ListNames(string directory) => inner.ListNames(directory);
+
     public long FreeBytes(string path) => FreeSpace?.Invoke() ?? inner.FreeBytes(path);
 
     public IDisposable Lock(string path) => inner.Lock(path);

@@ -186,7 +186,7 @@ public sealed class LinkTests
 
     private static long Recount(LocalStore store)
     {
-        _ = Enumerable.Range(0, BlobDirectories.Count).SelectMany(store.Storage.ListFiles).ToList();
+        _ = Enumerable.Range(0, BlobDirectories.Count).SelectMany(store.Storage.Shared.ListAndCount).ToList();
         return store.Storage.Shared.SavedBytes;
     }
 
