@@ -375,7 +375,7 @@ internal abstract class StorageFactory : IAsyncDisposable
                 environment.Time
             );
             _isOpened = true;
-            return ValueTask.FromResult<IObjectStorage>(new SingleDisk(storage, root, health));
+            return ValueTask.FromResult<IObjectStorage>(new SingleDisk(storage, root, health, environment.Time));
         }
 
         public override ValueTask DisposeAsync()

@@ -9,7 +9,9 @@ namespace BleepStore.Storage.Pool.Disks;
 /// </summary>
 /// <param name="storage">The blobs in <paramref name="root"/>. This instance owns them.</param>
 /// <param name="health">Must watch the file system of <paramref name="root"/>, and must not be <see cref="DiskHealth.IsProbed"/>.</param>
-internal sealed class SingleDisk(LocalObjectStorage storage, StorageRoot root, DiskHealth health) : IObjectStorage
+/// <param name="time">Limits how long a health check waits for its probe.</param>
+internal sealed class SingleDisk(LocalObjectStorage storage, StorageRoot root, DiskHealth health, TimeProvider time)
+    : IObjectStorage
 {
     // Shorter than the timeout of a health check, so that a slow probe does not count as a failure.
     private static readonly TimeSpan ProbeWait = TimeSpan.FromSeconds(1.5);
@@ -74,7 +76,7 @@ internal sealed class SingleDisk(LocalObjectStorage storage, StorageRoot root, D
         }
 
         await JoinProbeAsync()
-            .WaitAsync(ProbeWait, TimeProvider.System, cancellationToken)
+            .WaitAsync(ProbeWait, time, cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellationToken.ThrowIfCancellationRequested();
         if ((_absence ?? _testError) is { } problem)

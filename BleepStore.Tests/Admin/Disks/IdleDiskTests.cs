@@ -16,7 +16,7 @@ public sealed class IdleDiskTests
 
     [Fact]
     [Slow]
-    public async Task An_idle_pool_is_left_alone_until_a_client_uses_it()
+    public async Task An_idle_pool_is_left_alone_until_a_shard_is_read()
     {
         var time = new FakeTimeProvider(TimeProvider.System.GetUtcNow());
         var files = new FaultyFileSystem(new PhysicalFileSystem(), new RecordingFatalErrors());
@@ -52,7 +52,12 @@ public sealed class IdleDiskTests
         });
 
         disks.IsIdle.ShouldBeTrue();
-        await store.ShouldHaveAsync("key");
+
+        // The server's clock may be too far ahead for a client's signature by now.
+        var disk = disks.Disks[0];
+        var shard = await disk.ListAsync(Token).FirstAsync(Token);
+        await using var content = await disk.OpenAsync(shard, 0, shard.Length, Token);
+        content.ShouldNotBeNull();
         disks.IsIdle.ShouldBeFalse();
     }
 

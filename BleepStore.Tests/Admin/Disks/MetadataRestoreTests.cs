@@ -263,6 +263,10 @@ public sealed class MetadataRestoreTests
     public async Task The_status_follows_deleted_log_files_and_a_snapshot_restores_the_redundancy()
     {
         await using var store = new PoolDeployment(disks: 3, "1+2");
+
+        // Without probes, the disks never become idle, which would leave the deletion unnoticed until their next use.
+        store.Configure = options =>
+            options.ConfigureDisks = settings => settings with { ProbeInterval = TimeSpan.FromDays(1) };
         await store.StartAsync();
         await store.PauseSnapshotsAsync();
         await store.PutAsync("first", 100);

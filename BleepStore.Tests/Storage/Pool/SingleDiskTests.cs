@@ -24,7 +24,7 @@ public sealed class SingleDiskTests : IAsyncDisposable
         _files = new FaultyFileSystem(new PhysicalFileSystem(errors), errors);
         var root = StorageRoot.Open(new WatchedFileSystem(_files, health, Root, id: null), Root);
         root.Claim(LocalDiskRig.StoreId, boot: 1);
-        _disk = new SingleDisk(new LocalObjectStorage(root), root, health);
+        _disk = new SingleDisk(new LocalObjectStorage(root), root, health, _time);
     }
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -96,13 +96,13 @@ public sealed class SingleDiskTests : IAsyncDisposable
             await Should.ThrowAsync<IOException>(WriteAsync);
         }
 
-        await TestTimeout.UntilAsync(async () => await FindProblemAsync() is not null);
         (await FindProblemAsync()).ShouldNotBeNull().ShouldContain("Input/output error");
+        (await FindProblemAsync()).ShouldNotBeNull("the test is repeated until it succeeds");
         await using var content = await _disk.OpenAsync(blob, 0, Length, Token);
         content.ShouldNotBeNull();
 
         _files.Intercept = null;
-        await TestTimeout.UntilAsync(async () => await FindProblemAsync() is null);
+        (await FindProblemAsync()).ShouldBeNull();
     }
 
     [Fact]
@@ -122,12 +122,12 @@ public sealed class SingleDiskTests : IAsyncDisposable
         Directory.Move(Root, Root + ".away");
         Directory.CreateDirectory(Root);
 
-        await TestTimeout.UntilAsync(async () => await FindProblemAsync() is not null);
+        (await FindProblemAsync()).ShouldNotBeNull().ShouldContain("mounted");
         _disk.IsIdle.ShouldBeFalse();
 
         Directory.Delete(Root);
         Directory.Move(Root + ".away", Root);
-        await TestTimeout.UntilAsync(async () => await FindProblemAsync() is null);
+        (await FindProblemAsync()).ShouldBeNull();
     }
 
     private Task<StoredBlob> WriteAsync() =>
