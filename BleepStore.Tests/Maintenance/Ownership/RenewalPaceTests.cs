@@ -1,5 +1,6 @@
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata.Memory;
+using BleepStore.S3.Pipeline;
 using BleepStore.Storage;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -79,6 +80,39 @@ public sealed class RenewalPaceTests : IAsyncLifetime
         (_file.Reads, _file.Writes).ShouldBe((reads, 1));
         _file.Content = null;
         (await _ownership.VerifyAsync(Token)).ShouldBeFalse();
+    }
+
+    [Theory]
+    [InlineData("POST", "AssumeRole", 0)]
+    [InlineData("POST", "GetCallerIdentity", 0)]
+    [InlineData("POST", "ListUsers", 0)]
+    [InlineData("POST", "CreateUser", 1)]
+    [InlineData("POST", "DeleteObjects", 1)]
+    [InlineData("PUT", "PutObject", 1)]
+    public async Task Queries_and_sign_ins_do_not_count_as_writes(string method, string operation, int renewals)
+    {
+        var summary = new RequestSummary
+        {
+            RequestId = "id",
+            Method = method,
+            Operation = operation,
+            PathTemplate = "/",
+            Bucket = null,
+            Key = null,
+            Status = 200,
+            ErrorCode = null,
+            BytesReceived = 0,
+            BytesSent = 0,
+            Duration = TimeSpan.Zero,
+            AccessKey = null,
+            RemoteAddress = null,
+            UserAgent = null,
+        };
+
+        _renewal.Completed(in summary);
+        await PassAsync(seconds: 10, writes: false);
+
+        _file.Writes.ShouldBe(renewals);
     }
 
     private async Task PassAsync(int seconds, bool writes)
