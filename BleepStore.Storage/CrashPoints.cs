@@ -24,7 +24,7 @@ public static class BlobCrashPoints
     /// <summary>The data is written but not synced.</summary>
     public const string Written = "blob.written";
 
-    /// <summary>The temporary file is synced but not renamed.</summary>
+    /// <summary>The file is synced, but its directory is not. A new blob is renamed before this step, and a replacement after it.</summary>
     public const string Synced = "blob.synced";
 
     /// <summary>The file is renamed, but the directory is not synced.</summary>

@@ -28,7 +28,8 @@ public readonly record struct BlobAddress(string Bucket, string Key, BlobId Id, 
 public readonly record struct StoredBlob(BlobId Id, string Backend, string Locator, long Length, long StoredLength);
 
 /// <summary>
-/// Stores immutable blobs. Writes are atomic: a failed, canceled or crashed write never leaves a partial blob visible. All members are thread-safe.
+/// Stores immutable blobs. A write that has not returned may leave a blob in the listing after a crash, but a read never returns partial
+/// data. All members are thread-safe.
 /// </summary>
 public interface IObjectStorage : IAsyncDisposable
 {

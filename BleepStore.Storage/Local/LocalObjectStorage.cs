@@ -9,7 +9,7 @@ namespace BleepStore.Storage.Local;
 /// Stores blobs on the local file system. Small blobs of known length are appended to shared files called packs (see
 /// <see cref="PackStore"/>). For those blobs, <see cref="StoredBlob.Locator"/> records the pack and the offset. Every other blob is a
 /// separate file, <c>{root}/{last two hex digits}/{blob id}</c>, in the <see cref="BlobLayout"/> format. The file is written under a
-/// temporary name, synced and then renamed, so a partial blob is never visible.
+/// temporary name, renamed and then synced. A power loss can therefore leave a partial file, but only of a blob that nothing refers to.
 /// </summary>
 /// <remarks>
 /// A delete must be durable when it returns, because the caller then drops its record of the blob. If the blob reappeared after a
@@ -124,7 +124,7 @@ public sealed class LocalObjectStorage : IObjectStorage
         return OpenFile(blob, offset, length);
     }
 
-    /// <summary>Syncs a complete temporary file and durably renames it into place.</summary>
+    /// <summary>Gives a complete temporary file its final name, and makes both durable.</summary>
     /// <param name="cached">The result of <see cref="ReserveCache"/>.</param>
     internal Task PublishAsync(
         IStorageFile file,
@@ -381,7 +381,7 @@ public sealed class LocalObjectStorage : IObjectStorage
         }
     }
 
-    /// <summary>Syncs a temporary file and renames it into place. Runs on a sync thread.</summary>
+    /// <summary>Renames a temporary file into place and syncs it. Runs on a sync thread.</summary>
     private sealed record PublishJob(
         LocalObjectStorage Storage,
         IStorageFile File,
@@ -395,19 +395,22 @@ public sealed class LocalObjectStorage : IObjectStorage
         public void Run()
         {
             var directory = Storage._directories.OpenFor(Id);
-            File.Sync();
-            Storage._crashPoints.Hit(BlobCrashPoints.Synced);
-            CancellationToken.ThrowIfCancellationRequested();
             if (MayReplace)
             {
+                // The metadata may refer to the old file, so the new one must be durable before it takes the name.
+                Sync();
+                CancellationToken.ThrowIfCancellationRequested();
                 Storage.Shared.Replace(Temporary, Id);
+                Storage._crashPoints.Hit(BlobCrashPoints.Renamed);
             }
             else
             {
+                // A journaling file system then commits the name with the file, and the directory's sync has nothing left to commit.
+                CancellationToken.ThrowIfCancellationRequested();
                 Storage._fileSystem.Rename(Temporary, Storage._directories.PathOf(Id));
+                Storage._crashPoints.Hit(BlobCrashPoints.Renamed);
+                Sync();
             }
-
-            Storage._crashPoints.Hit(BlobCrashPoints.Renamed);
 
             // An eviction before the rename could not find the file.
             if (Cached?.MustDrop(File) == true)
@@ -417,6 +420,12 @@ public sealed class LocalObjectStorage : IObjectStorage
 
             directory.Sync();
             Storage._crashPoints.Hit(BlobCrashPoints.DirectorySynced);
+        }
+
+        private void Sync()
+        {
+            File.Sync();
+            Storage._crashPoints.Hit(BlobCrashPoints.Synced);
         }
     }
 }

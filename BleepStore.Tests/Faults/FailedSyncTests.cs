@@ -9,7 +9,7 @@ public sealed class FailedSyncTests(ITestOutputHelper output)
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
-    [InlineData("sync", "/objects/.tmp/", 300_000, "a blob's bytes")]
+    [InlineData("sync", "/00000000", 300_000, "a blob's bytes")]
     [InlineData("sync", "/objects/", 300_000, "a directory of blobs, or a blob")]
     [InlineData("sync", "/objects/packs/", 50_000, "a pack of blobs")]
     [InlineData("sync", "/metadata/", 50_000, "the metadata's journal")]

@@ -1,4 +1,5 @@
 using BleepStore.Metadata.Records;
+using BleepStore.Storage;
 using BleepStore.Tests.Faults.Crash.Recording;
 
 namespace BleepStore.Tests.Faults.Crash;
@@ -110,6 +111,22 @@ public sealed class CrashDiskTests(CrashDiskTests.FirstRecording first, ITestOut
 
     [Fact]
     public void The_recorder_misses_no_change() => first.Bench.CheckEnd();
+
+    [Fact]
+    public void The_power_losses_include_files_that_have_their_name_but_are_not_synced()
+    {
+        var trace = first.Bench.Recording.Trace;
+        var syncs = new TraceSyncs(trace).All.FindAll(sync => BlobId.TryParse(Path.GetFileName(sync.Path), out _));
+
+        syncs.ShouldNotBeEmpty();
+        foreach (var sync in syncs)
+        {
+            trace
+                .Take(sync.Begin)
+                .Any(record => record.Operation == TraceOperation.Rename && record.Path == sync.Path)
+                .ShouldBeTrue(sync.Path);
+        }
+    }
 
     [Fact]
     [Smoke]

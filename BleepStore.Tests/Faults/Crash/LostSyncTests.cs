@@ -16,7 +16,7 @@ public sealed class LostSyncTests(ITestOutputHelper output)
     [InlineData("*/metadata.db-wal", false)]
     [InlineData("*/metadata.db", true)]
     [InlineData("*.pack", false)]
-    [InlineData("objects/.tmp/*", false)]
+    [InlineData("objects/??/*", false)]
     [InlineData("objects/??", false)]
     public async Task Writes_acknowledged_after_a_failed_sync_and_a_restart_survive_a_power_loss(
         string pattern,

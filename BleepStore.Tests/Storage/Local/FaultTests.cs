@@ -96,8 +96,8 @@ public sealed class FaultTests
 
     [Theory]
     [InlineData(BlobCrashPoints.Written, 0)]
-    [InlineData(BlobCrashPoints.Synced, 0)]
     [InlineData(BlobCrashPoints.Renamed, 1)]
+    [InlineData(BlobCrashPoints.Synced, 1)]
     [InlineData(BlobCrashPoints.DirectorySynced, 1)]
     public async Task A_write_that_stops_at_any_step_leaves_a_whole_blob_or_none(string point, int blobs)
     {
@@ -128,12 +128,45 @@ public sealed class FaultTests
 
         crash.Hits.ShouldBe([
             "blob.written",
-            "blob.synced",
             "blob.renamed",
+            "blob.synced",
             "blob.directory-synced",
             "blob.deleted",
             "blob.delete-synced",
         ]);
+    }
+
+    [Fact]
+    public async Task A_replacement_is_synced_before_it_takes_the_name()
+    {
+        var crash = new StopAt("nowhere");
+        await using var store = new LocalStore(crash);
+
+        await store.Storage.ReplaceAsync(store.Address().Id, new TestSource(10), 10, Token);
+
+        crash.Hits.ShouldBe(["blob.written", "blob.synced", "blob.renamed", "blob.directory-synced"]);
+    }
+
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(50_000, 0)]
+    [InlineData(int.MaxValue, 512)]
+    public async Task A_file_that_a_power_loss_tore_before_its_sync_can_only_be_deleted(int keptBytes, int lostBytes)
+    {
+        await using var store = new LocalStore(new StopAt(BlobCrashPoints.Renamed));
+        await Should.ThrowAsync<StoppedException>(async () => await store.WriteAsync(100_000));
+        var whole = (await store.ListAsync()).ShouldHaveSingleItem();
+        var bytes = await File.ReadAllBytesAsync(store.FileOf(whole), Token);
+        Array.Clear(bytes, 4096, lostBytes);
+        await File.WriteAllBytesAsync(store.FileOf(whole), bytes[..Math.Min(keptBytes, bytes.Length)], Token);
+
+        await store.RestartAsync();
+
+        await Should.ThrowAsync<BlobCorruptException>(() => store.ReadAsync(whole, 0, whole.Length));
+        var link = new BlobIdSource(node: 0, boot: 2).NextLink(whole.Id);
+        (await store.Storage.TryLinkAsync(whole, link, Token)).ShouldBeNull();
+        await store.Storage.DeleteAsync((await store.ListAsync()).ShouldHaveSingleItem(), Token);
+        await ShouldHaveNothingAsync(store);
     }
 
     private static async Task ShouldHaveNothingAsync(LocalStore store)
