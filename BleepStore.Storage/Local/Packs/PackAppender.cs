@@ -8,6 +8,15 @@ namespace BleepStore.Storage.Local.Packs;
 /// </summary>
 internal sealed class PackAppender : IAsyncDisposable
 {
+    /// <summary>The number of small batches after which a pack is expected to receive many more.</summary>
+    public const int SmallBatchesBeforeZeros = 32;
+
+    // Writing a larger batch twice would cost more than the journal commit that the zeros save.
+    private const int SmallBatchBytes = 64 << 10;
+    private const int ZerosAheadBytes = 1 << 20;
+
+    private static readonly byte[] Zeros = new byte[SmallBatchBytes];
+
     private readonly PackDirectory _directory;
     private readonly StorageRoot _root;
     private readonly PackOptions _options;
@@ -22,6 +31,8 @@ internal sealed class PackAppender : IAsyncDisposable
     private bool _isNameDurable;
     private bool _isFull;
     private long _tail;
+    private long _zerosEnd;
+    private int _smallBatches;
 
     public PackAppender(PackDirectory directory, StorageRoot root, PackOptions options)
     {
@@ -128,6 +139,8 @@ internal sealed class PackAppender : IAsyncDisposable
         _isFull = false;
         _ids.Clear();
         _tail = PackLayout.FirstEntry;
+        _zerosEnd = 0;
+        _smallBatches = 0;
     }
 
     /// <summary>Writes entries until the pack is full. Returns the index of the first unprocessed entry.</summary>
@@ -179,22 +192,52 @@ internal sealed class PackAppender : IAsyncDisposable
         _directory.CrashPoints.Hit(BlobCrashPoints.PackWritten);
         if (failedWriteEnd > _tail)
         {
-            TruncatePartialWrite();
+            TruncateToTail();
         }
 
         return next;
     }
 
-    private void TruncatePartialWrite()
+    private void TruncateToTail()
     {
         try
         {
             _file!.File.SetLength(_tail);
+            _zerosEnd = 0;
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            // The partial write cannot be removed, so stop appending to this pack.
+            // The file cannot be shortened, so stop appending to this pack.
             _isFull = true;
+        }
+    }
+
+    /// <summary>Extends the file ahead of a series of small batches. Their syncs then change no length, and need no journal commit.</summary>
+    private void WriteZerosAhead()
+    {
+        if (_tail - _written[0].Offset > SmallBatchBytes || ++_smallBatches < SmallBatchesBeforeZeros)
+        {
+            return;
+        }
+
+        if (IsFull || _zerosEnd - _tail >= SmallBatchBytes)
+        {
+            return;
+        }
+
+        long start = Math.Max(_zerosEnd, _tail);
+        _zerosEnd = Math.Min(start + ZerosAheadBytes, _options.PackSizeBytes);
+        try
+        {
+            for (long at = start; at < _zerosEnd; at += Zeros.Length)
+            {
+                _file!.File.Write(Zeros.AsSpan(0, (int)Math.Min(Zeros.Length, _zerosEnd - at)), at);
+            }
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // The batch itself is written, and appending works without the zeros.
+            _smallBatches = 0;
         }
     }
 
@@ -202,6 +245,7 @@ internal sealed class PackAppender : IAsyncDisposable
     {
         if (_written.Count > 0)
         {
+            WriteZerosAhead();
             _file!.File.Sync();
             if (!_isNameDurable)
             {
@@ -225,8 +269,30 @@ internal sealed class PackAppender : IAsyncDisposable
         }
     }
 
+    private void TruncateZeros()
+    {
+        try
+        {
+            // Extending a pack that another program has truncated would hide the loss.
+            if (_file!.File.Length > _tail)
+            {
+                TruncateToTail();
+            }
+        }
+        catch (IOException)
+        {
+            // The disk has failed. The zeros only take up space.
+        }
+    }
+
     private void SealCurrent()
     {
+        // This needs no sync, because a pack may end with zeros.
+        if (_pack is not null && _zerosEnd > _tail)
+        {
+            TruncateZeros();
+        }
+
         _pack?.Seal();
         _pack = null;
     }
