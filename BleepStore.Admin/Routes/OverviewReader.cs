@@ -83,7 +83,7 @@ internal sealed class OverviewReader(
         var probes = await checking;
         if (verifies && probes.Entries.Values.Any(CheckFindings.HasTimedOut))
         {
-            // One slow sync is not an outage. Reading the disks probes the database and the storage with a longer limit, so it outlasts a pause.
+            // One slow answer of a database or a cloud backend is not an outage. Reading the disks probes both with a longer limit.
             _ = await listing;
             probes = await health.CheckAsync(maxAge: TimeSpan.Zero, cancellationToken);
         }
