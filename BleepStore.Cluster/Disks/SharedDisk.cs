@@ -24,6 +24,8 @@ internal sealed class SharedDisk(ILocalDisk disk, ClusterPeer self, RepairCounte
 
     public bool IsIdle => disk.IsIdle;
 
+    public bool IsWaking => disk.IsWaking;
+
     public void MarkChecked(long generation, long recorded) => disk.MarkChecked(generation, recorded);
 
     public ValueTask<string> WriteAsync(

@@ -284,7 +284,8 @@ internal sealed partial class MetadataLog : IChangeLog, IAsyncDisposable
                 return false;
             }
 
-            if (_time.GetElapsedTime(started) >= StallTimeout)
+            // The other disks would have to spin up too, and the move would cost a snapshot.
+            if (_time.GetElapsedTime(started) >= StallTimeout && !_segment.Lagging.Any(disk => disk.Health.IsWaking))
             {
                 started = _time.GetTimestamp();
                 _segment.Lagging.ToList().ForEach(disk => _slowAt[disk] = started);

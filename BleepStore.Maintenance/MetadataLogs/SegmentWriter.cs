@@ -131,6 +131,7 @@ internal sealed class SegmentWriter
 
         public void Enqueue(ReadOnlySpan<byte> header, ReadOnlySpan<byte> changes, RecordPlace place)
         {
+            disk.Health.BeginWrite();
             lock (_gate)
             {
                 if (_queued.WrittenCount > MaxBacklogBytes)

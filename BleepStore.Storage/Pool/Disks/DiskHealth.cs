@@ -16,6 +16,9 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
     /// <summary>The time without use after which a disk is left alone.</summary>
     public const int IdleSeconds = 10;
 
+    /// <summary>The time that a disk gets after its first sync for the writes that have queued up while it spun up.</summary>
+    public const int CatchUpSeconds = 3;
+
     private const int MaxConsecutiveWriteErrors = 3;
     private const int NotFound = 2;
     private const int OutOfMemory = 12;
@@ -34,6 +37,8 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
     private long _probes;
     private long _syncedAt;
     private long _usedAt;
+    private long _writtenAt;
+    private long _wakingUntil;
     private DateTimeOffset? _answeredAt;
     private int _writeErrors;
     private bool _hasUntestedError;
@@ -44,6 +49,9 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
 
     /// <summary>False for a disk outside a pool. No probe would reopen such a disk, so its errors never make it reject calls.</summary>
     public bool IsProbed { get; init; } = true;
+
+    /// <summary>False for a disk that is known to be an SSD.</summary>
+    public bool CanSleep { get; init; } = true;
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
@@ -87,6 +95,18 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
     /// <summary>True if the disk has not been used lately. Periodic checks must then neither read nor write it, so that it can spin down.</summary>
     public bool IsIdle => Now - Volatile.Read(ref _usedAt) >= IdleSeconds;
 
+    /// <summary>True if the disk may be spinning up for a write. Writers must then wait for it instead of leaving it out as too slow.</summary>
+    public bool IsWaking
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return Now < _wakingUntil;
+            }
+        }
+    }
+
     public CancellationToken Failed => _failed.Token;
 
     /// <summary>Completes when the disk has failed and its last call has returned.</summary>
@@ -128,6 +148,21 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
     /// <summary>Ends <see cref="IsIdle"/>. Periodic checks must not call this, or they would keep each other running.</summary>
     public void RecordUse() => Volatile.Write(ref _usedAt, Now);
 
+    /// <summary>Records that a write begins. After a pause, that starts <see cref="IsWaking"/>. Cached reads do not keep a disk spinning.</summary>
+    public void BeginWrite()
+    {
+        lock (_lock)
+        {
+            var now = Now;
+            if (CanSleep && now - Math.Max(_writtenAt, _syncedAt) >= IdleSeconds)
+            {
+                _wakingUntil = now + StallSeconds;
+            }
+
+            _writtenAt = now;
+        }
+    }
+
     /// <summary>Records that a file was synced.</summary>
     public void RecordSync()
     {
@@ -142,6 +177,7 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
         lock (_lock)
         {
             _syncedAt = Now;
+            _wakingUntil = Math.Min(_wakingUntil, _syncedAt + CatchUpSeconds);
             _answeredAt = Time.GetUtcNow();
         }
     }

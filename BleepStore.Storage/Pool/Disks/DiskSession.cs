@@ -101,7 +101,11 @@ internal sealed class DiskSession
     {
         var path = directory.Path;
         var disk = directory.Disk!;
-        var health = new DiskHealth(disk.Errors) { WriteProblem = writeProblem };
+        var health = new DiskHealth(disk.Errors)
+        {
+            WriteProblem = writeProblem,
+            CanSleep = !DiskDevice.IsSolidState(device),
+        };
         var files = new WatchedFileSystem(settings.FileSystemOf(path), health, path, disk.Id);
         var root =
             settings.Access == DiskAccess.ReadOnly || writeProblem is not null

@@ -151,6 +151,9 @@ internal interface ILocalDisk : IDisk
     /// <inheritdoc cref="DiskHealth.IsIdle"/>
     bool IsIdle => false;
 
+    /// <inheritdoc cref="DiskHealth.IsWaking"/>
+    bool IsWaking => false;
+
     /// <summary>Sets <see cref="IsChecked"/>, unless the disk's generation has changed since the check began.</summary>
     /// <param name="generation">The <see cref="DiskStatus.Generation"/> when the check began.</param>
     /// <param name="recorded">The generation that the metadata records for the disk. The disk's counter continues above this value.</param>

@@ -48,6 +48,8 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
 
     public bool IsIdle => Session?.Health.IsIdle != false;
 
+    public bool IsWaking => Session?.Health.IsWaking == true;
+
     public DiskErrorCounter Errors { get; } = new();
 
     /// <summary>The directory in which the disk was last seen.</summary>
@@ -118,6 +120,7 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
         }
 
         var session = GetClaimedSession();
+        session.Health.BeginWrite();
         var locator =
             length <= settings.Packs.Threshold
                 ? await TryAppendAsync(session, shard, content, length.Value, isRepair, cancellationToken)

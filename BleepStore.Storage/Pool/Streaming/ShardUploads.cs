@@ -187,6 +187,7 @@ internal sealed class ShardUploads : IAsyncDisposable
             if (
                 !isAhead[upload.Index]
                 && upload.Reached < goal
+                && upload.Disk is not ILocalDisk { IsWaking: true }
                 && _time.GetElapsedTime(upload.FindLagStart(arrival)) >= limit
             )
             {

@@ -83,6 +83,37 @@ public sealed class MetadataLogTests : IAsyncDisposable
                     : null;
     }
 
+    [Fact]
+    public async Task The_log_waits_for_disks_that_spin_up()
+    {
+        var awake = new TaskCompletionSource();
+        var clock = new RacingClock();
+        Open("abcde", time: clock);
+        Commit("a");
+        var holders = Log.Disks.ToArray();
+        foreach (var disk in holders)
+        {
+            for (var second = 0; second < DiskHealth.IdleSeconds; second++)
+            {
+                _ = disk.Health.CountProbe();
+            }
+
+            FilesOf(_disks.IndexOf(disk)).Intercept = operation =>
+                operation == FileOperation.Sync && !SpinWait.SpinUntil(() => awake.Task.IsCompleted, TestTimeout.Limit)
+                    ? DiskErrors.Input()
+                    : null;
+        }
+
+        clock.Start();
+        var commit = Task.Run(() => Commit("b"), Token);
+        await TestTimeout.UntilAsync(() => clock.Readings > 3 || commit.IsCompleted);
+        awake.SetResult();
+        await commit;
+
+        Log.Revision.ShouldBe(0);
+        Log.Disks.ShouldBe(holders);
+    }
+
     [Theory]
     [InlineData((int)FileOperation.Write)]
     [InlineData((int)FileOperation.Sync)]
@@ -294,7 +325,7 @@ public sealed class MetadataLogTests : IAsyncDisposable
         (Log.Tolerance.Disks, Log.Revision).ShouldBe((1, 1));
     }
 
-    private void Open(string devices, long term = 2, LogPosition? position = null)
+    private void Open(string devices, long term = 2, LogPosition? position = null, TimeProvider? time = null)
     {
         _disks.AddRange(
             devices.Select(
@@ -309,7 +340,8 @@ public sealed class MetadataLogTests : IAsyncDisposable
             )
         );
         var start = new LogStart(StoreId, term, position ?? Start, [StoredCopies.Of("snapshot", _disks)]);
-        _log = new MetadataLog(start, () => new MetadataDisks(Parity: 2, [.. _disks], "m"), _time, NullLogger.Instance);
+        time ??= _time;
+        _log = new MetadataLog(start, () => new MetadataDisks(Parity: 2, [.. _disks], "m"), time, NullLogger.Instance);
     }
 
     private async Task CloseAsync()
@@ -348,6 +380,20 @@ public sealed class MetadataLogTests : IAsyncDisposable
         var content = File.ReadAllBytes(path);
         content[content.AsSpan().IndexOf(Encoding.ASCII.GetBytes(text))] ^= 1;
         File.WriteAllBytes(path, content);
+    }
+
+    /// <summary>Once it is started, every reading is a minute later than the previous one.</summary>
+    private sealed class RacingClock : TimeProvider
+    {
+        private long _readings;
+        private volatile bool _isStarted;
+
+        public long Readings => Interlocked.Read(ref _readings);
+
+        public void Start() => _isStarted = true;
+
+        public override long GetTimestamp() =>
+            _isStarted ? Interlocked.Increment(ref _readings) * 60 * TimestampFrequency : 0;
     }
 
     private sealed class Gate(MetadataLog log) : IChangeGate

@@ -253,6 +253,20 @@ public sealed class LocalDiskTests : DiskContract
         Disk.Status.Problem.ShouldNotBeNull().ShouldContain("disk.json");
     }
 
+    [Theory]
+    [InlineData(Packed)]
+    [InlineData(Separate)]
+    public async Task The_first_write_after_a_pause_wakes_a_hard_disk(int length)
+    {
+        await WriteAsync(length);
+        Rig["d"].IsWaking.ShouldBeFalse();
+        await ProbeAsync(2 * DiskHealth.IdleSeconds);
+
+        await WriteAsync(length);
+
+        Rig["d"].IsWaking.ShouldBe(!DiskDevice.IsSolidState(Disk.Status.Device));
+    }
+
     [Fact]
     public async Task A_read_error_makes_the_next_probe_test_the_disk()
     {

@@ -17,6 +17,8 @@ internal sealed class MemoryDisk(DiskId id, DiskStatus status) : ILocalDisk
     private int _opens;
     private int _active;
     private int _hung;
+    private int _wakingChecks;
+    private volatile bool _isWaking;
 
     public DiskId Id => id;
 
@@ -40,6 +42,19 @@ internal sealed class MemoryDisk(DiskId id, DiskStatus status) : ILocalDisk
     public long UsedBytes => _shards.Sum(shard => (long)shard.Value.Bytes.Length);
 
     public bool IsChecked { get; set; }
+
+    public bool IsWaking
+    {
+        get
+        {
+            Interlocked.Increment(ref _wakingChecks);
+            return _isWaking;
+        }
+        set => _isWaking = value;
+    }
+
+    /// <summary>The number of times that <see cref="IsWaking"/> was read.</summary>
+    public int WakingChecks => Volatile.Read(ref _wakingChecks);
 
     /// <summary>True if <see cref="ListNamesAsync"/> returns no lengths, as for the files of a real disk.</summary>
     public bool OmitsLengths { get; set; }

@@ -188,6 +188,38 @@ public sealed class ShardWriterTests
         (await writing).Slots[0].IsMissing.ShouldBe(!advances);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_target_is_awaited_for_as_long_as_it_may_be_spinning_up(bool wakes)
+    {
+        var rig = new ShardRig(1, 1, 100);
+        var sleeper = rig.Disks[0];
+        sleeper.IsWaking = true;
+        sleeper.Hang(100);
+        var writing = rig.WriteAsync();
+
+        // The writer asks only about a target that it would otherwise drop.
+        await TestTimeout.StepUntilAsync(() =>
+        {
+            rig.Time.Advance(TimeSpan.FromSeconds(1));
+            return sleeper.WakingChecks >= 3 || writing.IsCompleted;
+        });
+        writing.IsCompleted.ShouldBeFalse();
+
+        if (wakes)
+        {
+            sleeper.Resume();
+        }
+        else
+        {
+            sleeper.IsWaking = false;
+        }
+
+        await rig.AdvanceUntilAsync(writing);
+        (await writing).Slots[0].IsMissing.ShouldBe(!wakes);
+    }
+
     [Fact]
     public async Task A_slow_client_drops_no_target()
     {
