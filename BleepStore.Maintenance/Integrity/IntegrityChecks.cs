@@ -27,6 +27,7 @@ internal sealed partial class IntegrityChecks : IHealthCondition
     private readonly PoolObjectStorage? _pool;
     private readonly StorageTiers _tiers;
     private readonly ClientTraffic? _clients;
+    private readonly SingleDisk? _disk;
     private volatile bool _isShuttingDown;
     private long _errorsAtScrubStart;
     private long _clearedErrors;
@@ -43,10 +44,12 @@ internal sealed partial class IntegrityChecks : IHealthCondition
         ScrubProgress? progress = null,
         PoolObjectStorage? pool = null,
         StorageTiers? tiers = null,
-        ClientTraffic? clients = null
+        ClientTraffic? clients = null,
+        SingleDisk? disk = null
     )
     {
         _clients = clients;
+        _disk = disk;
         Progress = progress ?? new ScrubProgress(path: null, time);
         _pool = pool;
         _tiers = tiers ?? StorageTiers.None;
@@ -127,6 +130,7 @@ internal sealed partial class IntegrityChecks : IHealthCondition
                         InlineAfter = fromStart ? null : Progress.InlineAfter,
                         OnInlineCheckpoint = Progress.AdvanceInline,
                         Tiers = _tiers,
+                        Disk = _disk,
                         IsSuspect = _corruption.Includes,
                         LeavesTiers = leavesTiers,
                         OmitsOfflineDisks = omitsOfflineDisks,

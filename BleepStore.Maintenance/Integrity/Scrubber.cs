@@ -6,6 +6,7 @@ using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Maintenance.Integrity;
@@ -25,6 +26,9 @@ internal sealed record ScrubSettings(
 )
 {
     public StorageTiers Tiers { get; init; } = StorageTiers.None;
+
+    /// <summary>The primary storage, if it is one directory. The scrub fails while that disk is absent, instead of reporting its blobs.</summary>
+    public SingleDisk? Disk { get; init; }
 
     /// <summary>The object after which the scrub of the inline bodies resumes, or null to start from the beginning.</summary>
     public InlinePosition? InlineAfter { get; init; }
@@ -137,6 +141,11 @@ internal sealed class Scrubber(
             if (error is null && settings.WithChecksums)
             {
                 error = await JoinedDigests.FindErrorAsync(reader, owned, throttle, cancellationToken);
+            }
+
+            if (error is not null && owned.Segment.Tier is null)
+            {
+                settings.Disk?.RequirePresent();
             }
 
             // If verification fails, confirm that the blob is still in use, because a client may have just deleted or replaced it.

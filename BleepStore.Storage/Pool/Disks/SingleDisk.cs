@@ -85,6 +85,16 @@ internal sealed class SingleDisk(LocalObjectStorage storage, StorageRoot root, D
         }
     }
 
+    /// <summary>Throws if the disk is unmounted or unplugged. Failed reads then say nothing about its blobs. Blocks the calling thread.</summary>
+    public void RequirePresent()
+    {
+        using var call = health.Enter();
+        if (FindAbsence() is { } absence)
+        {
+            throw new StorageUnavailableException(absence);
+        }
+    }
+
     public ValueTask DisposeAsync()
     {
         _thread.Dispose();

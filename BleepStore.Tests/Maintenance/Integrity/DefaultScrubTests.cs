@@ -132,6 +132,39 @@ public sealed class DefaultScrubTests : IDisposable
         asked.ShouldBePositive();
     }
 
+    [Fact]
+    public async Task A_scrub_of_an_unmounted_disk_fails_and_reports_no_blob_as_missing()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows cannot move a directory with open files.");
+        await using var server = await StartAsync("0");
+        await IntegrityFixture.PutAsync(server.Client, "key");
+        var checks = server.Services.GetRequiredService<IntegrityChecks>();
+        Directory.Move(_bed.Objects, _bed.Objects + ".away");
+        Directory.CreateDirectory(_bed.Objects);
+
+        var unmounted = await ScrubAsync();
+
+        unmounted.State.ShouldBe(CheckState.Failed);
+        unmounted.Failure.ShouldNotBeNull().ShouldContain("mounted");
+        checks.ListFindings().ShouldBeEmpty();
+        checks.LastScrubbed.ShouldBeNull();
+
+        Directory.Delete(_bed.Objects, recursive: true);
+        Directory.Move(_bed.Objects + ".away", _bed.Objects);
+        File.Delete(_bed.BlobFiles().ShouldHaveSingleItem());
+        var mounted = await ScrubAsync();
+
+        mounted.State.ShouldBe(CheckState.Done);
+        mounted.GetTotals().Damaged.ShouldBe(1);
+
+        async Task<CheckRun> ScrubAsync()
+        {
+            var run = checks.TryStartScrub(0, withChecksums: false, fromStart: false, isScheduled: true);
+            await checks.Scrub.Completion;
+            return run.ShouldNotBeNull();
+        }
+    }
+
     // The first object takes a moment, and the second one minutes.
     private static async Task<IntegrityChecks> BeginSlowScrubAsync(TestServer server, bool isInline)
     {
