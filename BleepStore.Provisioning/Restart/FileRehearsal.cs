@@ -52,15 +52,14 @@ internal sealed class FileRehearsal(
 
         // The pool itself reports a disk that is offline or read-only already.
         var disks = (server.Store.Disks?.Disks ?? []).Select(disk => disk.Status);
-        foreach (var disk in disks.Where(disk => disk.IsWritable && !spared.IncludesPrimary))
+        foreach (var disk in disks.Where(disk => disk.IsWritable))
         {
-            Warn($"the disk {disk.Path} would reject writes", () => RequireRoot(disk.Path));
+            CheckRoot($"the disk {disk.Path}", disk.Path, spared.IncludesPrimary);
         }
 
-        var localTiers = options.Tiers.Where(tier => tier.Storage.Backend == StorageBackend.Local);
-        foreach (var tier in localTiers.Where(tier => !spared.Includes(tier)))
+        foreach (var tier in options.Tiers.Where(tier => tier.Storage.Backend == StorageBackend.Local))
         {
-            Warn($"tier {tier.Definition.Name} would reject writes", () => RequireRoot(tier.Storage.LocalRoot));
+            CheckRoot($"tier {tier.Definition.Name}", tier.Storage.LocalRoot, spared.Includes(tier));
         }
 
         if (options.Backup.Target is { } target && !BackupTargets.IsS3(target))
@@ -113,6 +112,19 @@ internal sealed class FileRehearsal(
         FileSystemProbe.RequireBlobDirectories(root);
     }
 
+    private static string? FindRisk(string consequence, Action check)
+    {
+        try
+        {
+            check();
+            return null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return $"After a restart, {consequence}. {e.Message}";
+        }
+    }
+
     private void CheckMetadata()
     {
         if (options.Cluster is { UsesDatabase: false } cluster)
@@ -158,15 +170,23 @@ internal sealed class FileRehearsal(
         Warn("the database could not be opened if the server had crashed", () => RequireFile(path + "-wal"));
     }
 
+    private void CheckRoot(string name, string root, bool isSpared)
+    {
+        var check = $"permissions of {name}";
+        if (isSpared)
+        {
+            findings.RepeatDiskRisk(check);
+            return;
+        }
+
+        findings.RecordDiskRisk(check, FindRisk($"{name} would reject writes", () => RequireRoot(root)));
+    }
+
     private void Warn(string consequence, Action check)
     {
-        try
+        if (FindRisk(consequence, check) is { } risk)
         {
-            check();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            findings.Risks.Add($"After a restart, {consequence}. {e.Message}");
+            findings.Risks.Add(risk);
         }
     }
 }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using BleepStore.Common;
 using BleepStore.Metadata;
@@ -24,6 +25,7 @@ internal sealed partial class RestartMonitor(RestartSubject server, JobRunner jo
 
     private readonly SemaphoreSlim _gate = new(initialCount: 1);
     private readonly WorkSignal _failed = new();
+    private readonly ConcurrentDictionary<string, string?> _diskRisks = new(StringComparer.Ordinal);
     private volatile RestartReport? _report;
     private RestartRehearsal? _rehearsal;
     private Task _running = Task.CompletedTask;
@@ -108,8 +110,8 @@ internal sealed partial class RestartMonitor(RestartSubject server, JobRunner jo
         {
             var started = jobs.Time.GetTimestamp();
 
-            // A check that left out the disks would clear what an earlier one has found on them.
-            var sparesIdleDisks = needsConfirmation && _failures == 0 && _report is null or { Warnings: [] };
+            // A check that left out the disks would clear a failure that an earlier one has found on them.
+            var sparesIdleDisks = needsConfirmation && _failures == 0;
             var report = await RehearseAsync(sparesIdleDisks, cancellationToken);
             _duration = jobs.Time.GetElapsedTime(started);
             _passes = report.Failures.Length == 0 ? _passes + 1 : 0;
@@ -134,7 +136,7 @@ internal sealed partial class RestartMonitor(RestartSubject server, JobRunner jo
         {
             // A file system call that hangs cannot be canceled. No second one is started beside it.
             await Task.WhenAny(_running).WaitAsync(TimeLimit / 4, jobs.Time, cancellationToken);
-            var rehearsal = _rehearsal = new RestartRehearsal(server, sparesIdleDisks);
+            var rehearsal = _rehearsal = new RestartRehearsal(server, sparesIdleDisks, _diskRisks);
             var token = limit.Token;
             var running = Task.Run(() => RunWithCurrentReadsAsync(rehearsal, token), token);
             _running = running;

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using BleepStore.Configuration;
 using BleepStore.Metadata;
 using BleepStore.Provisioning.Startup;
@@ -15,12 +16,17 @@ namespace BleepStore.Provisioning.Restart;
 /// yields the verdict, the pending settings and the declared changes.
 /// </summary>
 /// <param name="sparesIdleDisks">True to assume that idle disks are as the previous check found them.</param>
-internal sealed class RestartRehearsal(RestartSubject server, bool sparesIdleDisks)
+/// <param name="diskRisks">What the previous checks found on the disks. See <see cref="RehearsalFindings"/>.</param>
+internal sealed class RestartRehearsal(
+    RestartSubject server,
+    bool sparesIdleDisks,
+    ConcurrentDictionary<string, string?> diskRisks
+)
 {
     /// <summary>The same period as for certificates.</summary>
     private static readonly TimeSpan WarningPeriod = TimeSpan.FromDays(14);
 
-    private readonly RehearsalFindings _findings = new();
+    private readonly RehearsalFindings _findings = new(diskRisks);
     private readonly List<VaultTrial> _trials = [];
     private volatile RestartStep _step = RestartStep.Configuration;
     private volatile bool _hasPassed;

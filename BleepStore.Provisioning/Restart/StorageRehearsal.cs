@@ -52,6 +52,11 @@ internal sealed class StorageRehearsal(
     {
         var used = (await metadata.ListBackendsAsync(cancellationToken)).Select(StorageTier.NameIn).ToList();
         var tiers = options.Tiers.Where(tier => !spared.Includes(tier)).ToList();
+        foreach (var tier in options.Tiers.Except(tiers))
+        {
+            findings.RepeatDiskRisk(NameCheck(tier));
+        }
+
         var problems = await Task.WhenAll(
             tiers.Select(tier => FindProblemAsync(tier, used.Contains(tier.Definition.Name), cancellationToken))
         );
@@ -65,14 +70,15 @@ internal sealed class StorageRehearsal(
                 var failure = RestartStep.Tiers.Fail($"Tier {name}: {problem}{note}", starts: true);
                 findings.Failures.Add(failure with { IsOngoing = isDown });
             }
-            else if (problem is not null)
+            else
             {
-                findings.Risks.Add(
-                    $"After a restart, tier {name}, which holds no data, would be unavailable. {problem}"
-                );
+                var risk = $"After a restart, tier {name}, which holds no data, would be unavailable. {problem}";
+                findings.RecordDiskRisk(NameCheck(tier), problem is null ? null : risk);
             }
         }
     }
+
+    private static string NameCheck(TierOptions tier) => $"identity of tier {tier.Definition.Name}";
 
     private bool IsDown(TierOptions tier) => server.Store.Tiers.Find(tier.Definition.Name) is { IsReadable: false };
 

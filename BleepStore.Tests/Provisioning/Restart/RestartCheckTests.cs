@@ -4,6 +4,8 @@ using System.Text;
 using System.Text.Json.Nodes;
 using BleepStore.Api.CommandLine;
 using BleepStore.Provisioning.Restart;
+using BleepStore.Storage.Local;
+using BleepStore.Storage.Pool.Disks;
 using BleepStore.Tests.Cluster;
 using BleepStore.Tests.Provisioning.RootKeys;
 using BleepStore.Tests.Support.Servers;
@@ -56,6 +58,42 @@ public sealed class RestartCheckTests : IAsyncDisposable
         var (code, text) = await RunAsync("restart check");
         code.ShouldBe(0, text);
         text.ShouldStartWith("A restart would succeed.");
+    }
+
+    [Fact]
+    public async Task The_job_repeats_a_warning_instead_of_reading_an_idle_disk()
+    {
+        for (var disk = 0; disk < 3; disk++)
+        {
+            _bed.Edit($"storage.disks.{disk}", Directory.CreateDirectory(_bed.PathOf($"disk{disk}")).FullName);
+        }
+
+        _bed.Configure = options =>
+        {
+            options.Time = new FakeTimeProvider(TimeProvider.System.GetUtcNow());
+            options.ConfigureDisks = settings => settings with { StallProbes = int.MaxValue };
+        };
+        await _bed.StartAsync();
+        var monitor = _bed.Server.Services.GetRequiredService<RestartMonitor>();
+        var disks = _bed.Server.Services.GetRequiredService<LocalDiskSet>();
+        var obstacle = _bed.PathOf("disk0", StorageRoot.NextIdentityFile);
+
+        // A check that reads the disk sees that the obstacle is gone. Only the work that follows the start may cause such a check.
+        await TestTimeout.UntilAsync(async () =>
+        {
+            Directory.CreateDirectory(obstacle);
+            (await _bed.CheckAsync()).Warnings.ShouldHaveSingleItem().ShouldContain("would reject writes");
+            Directory.Delete(obstacle);
+            for (var probe = 0; probe < 2 * DiskHealth.IdleSeconds; probe++)
+            {
+                await disks.ProbeAsync();
+            }
+
+            await _bed.Server.RunJobAsync("restart_check");
+            return monitor.Report is { Warnings.Length: 1 };
+        });
+
+        (await _bed.CheckAsync()).Warnings.ShouldBeEmpty();
     }
 
     [Fact]
