@@ -21,11 +21,17 @@ public sealed class LocalObjectStorage : IObjectStorage
     /// <summary>The <see cref="StoredBlob.Backend"/> value for this backend.</summary>
     public const string BackendName = "local";
 
+    /// <summary>The number of replacements that can wait for their syncs at once, and so share the file system's journal commits.</summary>
+    internal const int MaxConcurrentReplacements = 64;
+
     private readonly StorageRoot _root;
     private readonly IFileSystem _fileSystem;
     private readonly ICrashPoints _crashPoints;
     private readonly BlobDirectories _directories;
     private readonly SyncThreads _syncThreads;
+
+    // Separate threads keep the clients' writes from queuing behind a rebuild.
+    private readonly SyncThreads _replacementThreads = new(MaxConcurrentReplacements);
     private long _healthChecks;
     private bool _disposed;
 
@@ -134,7 +140,7 @@ public sealed class LocalObjectStorage : IObjectStorage
         RecentWrites.Entry? cached,
         CancellationToken cancellationToken
     ) =>
-        _syncThreads.RunAsync(
+        (mayReplace ? _replacementThreads : _syncThreads).RunAsync(
             static job => job.Run(),
             new PublishJob(this, file, temporary, id, mayReplace, cached, cancellationToken)
         );
@@ -273,6 +279,7 @@ public sealed class LocalObjectStorage : IObjectStorage
 
         await Packs.DisposeAsync();
         _syncThreads.Dispose();
+        _replacementThreads.Dispose();
         _directories.Dispose();
         _root.Dispose();
     }

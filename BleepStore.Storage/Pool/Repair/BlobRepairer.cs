@@ -13,7 +13,7 @@ namespace BleepStore.Storage.Pool.Repair;
 /// </summary>
 internal sealed class BlobRepairer(PoolContext pool)
 {
-    private const int MaxConcurrentBlobs = 16;
+    public const int MaxConcurrentBlobs = 16;
 
     private long _shardsWritten;
     private long _repairsStarted;
@@ -56,22 +56,23 @@ internal sealed class BlobRepairer(PoolContext pool)
         await ClientTraffic.YieldAsync(cancellationToken);
         var layout = pool.Layout.Map.Epoch < job.Epoch ? await pool.RefreshAsync(cancellationToken) : pool.Layout;
         return job.Source.IsNone
-            ? await RepairAsync(job.Blob.Id, job.Seed, cancellationToken)
+            ? await RepairAsync(job.Blob.Id, job.Seed, job.OnSent, cancellationToken)
             : layout.Map.Epoch == job.Epoch
                 && layout.Find(job.Target) is { } target
-                && await MoveAsync(job.Blob, job.Source, target, cancellationToken);
+                && await MoveAsync(job.Blob, job.Source, target, cancellationToken, job.OnSent);
     }
 
     /// <summary>Repairs a blob. Returns true if its locator changed or the blob no longer exists.</summary>
     public ValueTask<bool> RepairAsync(BlobId id, CancellationToken cancellationToken) =>
-        RepairAsync(id, pool.SeedFor(id), cancellationToken);
+        RepairAsync(id, pool.SeedFor(id), onSent: null, cancellationToken);
 
     /// <summary>Moves one shard of a blob that has all its shards. Returns false if the move failed or the blob's locator has changed.</summary>
     public async ValueTask<bool> MoveAsync(
         StoredBlob blob,
         DiskId source,
         IDisk target,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        Action? onSent = null
     )
     {
         var layout = pool.Layout;
@@ -82,6 +83,7 @@ internal sealed class BlobRepairer(PoolContext pool)
             before,
             RepairPlan.CreateMove(before, source, target),
             areKeepersIntact: false,
+            onSent,
             cancellationToken
         );
         return await CommitAsync(blob, before, layout.Stamp(after, blob.Length), unused: null, cancellationToken)
@@ -146,7 +148,19 @@ internal sealed class BlobRepairer(PoolContext pool)
         }
     }
 
-    private async ValueTask<bool> RepairAsync(BlobId id, ulong seed, CancellationToken cancellationToken)
+    // A job that only waits for its syncs must hold no buffers, because many more of those run at once.
+    private static async Task EndTransferAsync(Stream source, Action? onSent)
+    {
+        await source.DisposeAsync();
+        onSent?.Invoke();
+    }
+
+    private async ValueTask<bool> RepairAsync(
+        BlobId id,
+        ulong seed,
+        Action? onSent,
+        CancellationToken cancellationToken
+    )
     {
         Interlocked.Increment(ref _repairsStarted);
         if ((await pool.Catalog.FindAsync(id, cancellationToken)).Blob is not { } blob)
@@ -183,7 +197,15 @@ internal sealed class BlobRepairer(PoolContext pool)
             areKeepersIntact = !plan.Keepers.Any(unreachable.Contains);
         }
 
-        var (after, unused) = await RebuildAsync(layout, blob, source, plan, areKeepersIntact, cancellationToken);
+        var (after, unused) = await RebuildAsync(
+            layout,
+            blob,
+            source,
+            plan,
+            areKeepersIntact,
+            onSent,
+            cancellationToken
+        );
         return await CommitAsync(blob, before, layout.Stamp(after, blob.Length), unused, cancellationToken);
     }
 
@@ -197,6 +219,7 @@ internal sealed class BlobRepairer(PoolContext pool)
         Placement source,
         RepairPlan plan,
         bool areKeepersIntact,
+        Action? onSent,
         CancellationToken cancellationToken
     )
     {
@@ -230,7 +253,8 @@ internal sealed class BlobRepairer(PoolContext pool)
                         isRepair: true,
                         static _ => false,
                         pool.Time,
-                        cancellationToken
+                        cancellationToken,
+                        () => EndTransferAsync(content, onSent)
                     )
                 ).Slots;
                 Interlocked.Add(ref _shardsWritten, written.Count(slot => !slot.IsMissing));

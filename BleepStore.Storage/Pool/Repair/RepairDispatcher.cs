@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
+using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool.Disks;
 using Microsoft.Extensions.Logging;
 
@@ -72,12 +73,19 @@ internal sealed partial class RepairDispatcher(PoolContext pool, BlobRepairer re
 
         async Task WorkAsync(string node, Channel<RepairJob> queue)
         {
+            // Few jobs transfer data, which bounds the memory and the queues of the source disks. Many wait for syncs, which they then share.
+            using var transfers = new SemaphoreSlim(BlobRepairer.MaxConcurrentBlobs);
+            var concurrency = new ParallelOptions
+            {
+                MaxDegreeOfParallelism = LocalObjectStorage.MaxConcurrentReplacements,
+                CancellationToken = cancellationToken,
+            };
             try
             {
                 await Parallel.ForEachAsync(
-                    ThrottleAsync(node, queue, mayContinue, cancellationToken),
-                    BlobRepairer.Concurrency(cancellationToken),
-                    run
+                    AdmitAsync(node, queue, transfers, mayContinue, cancellationToken),
+                    concurrency,
+                    (job, token) => RunAdmittedAsync(job, transfers, run, token)
                 );
             }
             finally
@@ -113,6 +121,32 @@ internal sealed partial class RepairDispatcher(PoolContext pool, BlobRepairer re
         return await repairer.RunAsync(job, cancellationToken);
     }
 
+    private static async ValueTask RunAdmittedAsync(
+        RepairJob job,
+        SemaphoreSlim transfers,
+        Func<RepairJob, CancellationToken, ValueTask> run,
+        CancellationToken cancellationToken
+    )
+    {
+        var hasEnded = false;
+        try
+        {
+            await run(job with { OnSent = EndTransfer }, cancellationToken);
+        }
+        finally
+        {
+            EndTransfer();
+        }
+
+        void EndTransfer()
+        {
+            if (!Interlocked.Exchange(ref hasEnded, true))
+            {
+                transfers.Release();
+            }
+        }
+    }
+
     private IRemoteDisk? FindRemote(RepairJob job) =>
         pool.Layout.Find(job.Target) is IRemoteDisk { RunsRepairs: true } disk && !HasFailed(disk.Status.Node)
             ? disk
@@ -121,31 +155,53 @@ internal sealed partial class RepairDispatcher(PoolContext pool, BlobRepairer re
     private bool HasFailed(string node) =>
         _failedAt.TryGetValue(node, out var at) && pool.Time.GetElapsedTime(at) < TakeoverTime;
 
-    private async IAsyncEnumerable<RepairJob> ThrottleAsync(
+    /// <summary>Returns each job once it may start. The job then holds one of the <paramref name="transfers"/>.</summary>
+    private async IAsyncEnumerable<RepairJob> AdmitAsync(
         string node,
         ChannelReader<RepairJob> jobs,
+        SemaphoreSlim transfers,
         Func<ValueTask<bool>> mayContinue,
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
         await foreach (var job in jobs.ReadAllAsync(cancellationToken))
         {
-            while (await mayContinue())
+            await transfers.WaitAsync(cancellationToken);
+            if (await WaitForRateAsync(node, job, mayContinue, cancellationToken))
             {
-                JobState.Current?.ReportProgress();
-                if (TryReserve(node, job.Blob.Length, out var wait))
-                {
-                    yield return job;
-                    break;
-                }
-
-                await Task.Delay(
-                    TimeSpan.FromTicks(Math.Clamp(wait.Ticks, MinDelay.Ticks, Burst.Ticks)),
-                    pool.Time,
-                    cancellationToken
-                );
+                yield return job;
+            }
+            else
+            {
+                transfers.Release();
             }
         }
+    }
+
+    /// <summary>Returns false if the job must be dropped.</summary>
+    private async ValueTask<bool> WaitForRateAsync(
+        string node,
+        RepairJob job,
+        Func<ValueTask<bool>> mayContinue,
+        CancellationToken cancellationToken
+    )
+    {
+        while (await mayContinue())
+        {
+            JobState.Current?.ReportProgress();
+            if (TryReserve(node, job.Blob.Length, out var wait))
+            {
+                return true;
+            }
+
+            await Task.Delay(
+                TimeSpan.FromTicks(Math.Clamp(wait.Ticks, MinDelay.Ticks, Burst.Ticks)),
+                pool.Time,
+                cancellationToken
+            );
+        }
+
+        return false;
     }
 
     private bool TryReserve(string node, long bytes, out TimeSpan wait)

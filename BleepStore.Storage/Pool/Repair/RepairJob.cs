@@ -15,4 +15,7 @@ internal sealed record RepairJob(StoredBlob Blob, long Epoch)
 
     /// <summary>A repair is planned again from the current locator. The leader's seed makes that plan choose <see cref="Target"/> too.</summary>
     public ulong Seed { get; init; }
+
+    /// <summary>Called once the disks have received the new shards, so that only the syncs and the commit remain. Never sent to another node.</summary>
+    public Action? OnSent { get; init; }
 }

@@ -36,6 +36,7 @@ internal static class ShardWriter
     /// Receives one flag per target, which is true if the target is keeping up. Returns true if the write can succeed with only those
     /// targets. Slow targets are dropped only in that case.
     /// </param>
+    /// <param name="onSent">Called once the targets have received all data and the buffers are free. The shards may not be durable yet.</param>
     public static async ValueTask<ShardWrite> WriteAsync(
         BlobId blob,
         ErasureCode code,
@@ -45,7 +46,8 @@ internal static class ShardWriter
         bool isRepair,
         Func<IReadOnlyList<bool>, bool> isEnough,
         TimeProvider time,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        Func<Task>? onSent = null
     )
     {
         Invariant.Check(targets.Count == code.Width, "A write must have one slot for each shard of its code.");
@@ -55,6 +57,13 @@ internal static class ShardWriter
         try
         {
             var total = await EncodeAsync(code, content, length, ring, uploads, cancellationToken);
+            if (onSent is not null)
+            {
+                await uploads.WaitAsync(ring.Published, cancellationToken);
+                ring.Release(long.MaxValue);
+                await onSent();
+            }
+
             await uploads.WaitAsync(ShardUpload.Stored, cancellationToken);
             return uploads.ToResult(total);
         }

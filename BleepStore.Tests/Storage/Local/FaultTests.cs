@@ -1,5 +1,6 @@
 using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
+using BleepStore.Storage.Local;
 
 namespace BleepStore.Tests.Storage.Local;
 
@@ -134,6 +135,36 @@ public sealed class FaultTests
             "blob.deleted",
             "blob.delete-synced",
         ]);
+    }
+
+    [Fact]
+    public async Task Many_replacements_sync_at_once_and_delay_no_new_blob()
+    {
+        const int Count = LocalObjectStorage.MaxConcurrentReplacements;
+        await using var store = new LocalStore();
+        using var resume = new ManualResetEventSlim();
+        var syncs = 0;
+        store.FileSystem.Intercept = operation =>
+        {
+            if (operation == FileOperation.Sync && Interlocked.Increment(ref syncs) <= Count)
+            {
+                resume.Wait(TestTimeout.Limit, CancellationToken.None);
+            }
+
+            return null;
+        };
+        var replacements = Enumerable
+            .Range(0, Count)
+            .Select(_ => store.Storage.ReplaceAsync(store.Address().Id, new TestSource(10), 10, Token).AsTask())
+            .ToList();
+        await TestTimeout.UntilAsync(() => Volatile.Read(ref syncs) == Count);
+
+        var added = await store.WriteAsync(10);
+
+        (await store.ListAsync()).ShouldHaveSingleItem().Id.ShouldBe(added.Id);
+        resume.Set();
+        await Task.WhenAll(replacements);
+        (await store.ListAsync()).Count.ShouldBe(Count + 1);
     }
 
     [Fact]
