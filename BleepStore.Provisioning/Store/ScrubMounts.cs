@@ -17,7 +17,9 @@ internal static class ScrubMounts
     {
         string?[] single = [options.Storage.Directory];
         var paths = disks ?? single.OfType<string>().Select(NetworkFileSystem.Resolve);
-        var mounts = paths.Select(path => new DataMount(path, NetworkFileSystem.FindKind(path, mountTable) ?? "")).ToList();
+        var mounts = paths
+            .Select(path => new DataMount(path, NetworkFileSystem.FindKind(path, mountTable) ?? ""))
+            .ToList();
         var costly = mounts.Find(mount =>
             IsFuse(mount) || NetworkFileSystem.FindRemoteKind(mount.Path, mountTable) is not null
         );

@@ -189,7 +189,8 @@ internal sealed class MemoryDisk(DiskId id, DiskStatus status) : ILocalDisk
     }
 
     public IAsyncEnumerable<Shard> ListNamesAsync(CancellationToken cancellationToken) =>
-        ListAsync(cancellationToken).Select(shard => OmitsLengths ? shard with { Length = Shard.UnknownLength } : shard);
+        ListAsync(cancellationToken)
+            .Select(shard => OmitsLengths ? shard with { Length = Shard.UnknownLength } : shard);
 
     public async ValueTask<IDisposable> LockAsync(BlobId shard, CancellationToken cancellationToken)
     {

@@ -181,7 +181,9 @@ public sealed class PoolRepairTests : PoolTest
             disk.Corrupt(shard, index * BlobLayout.FrameSize);
         }
 
-        (await Pool.Verifier.VerifyAsync(blob, Cancellation)).Damaged.ShouldBe((await PlacementAsync("k")).Slots.Length);
+        (await Pool.Verifier.VerifyAsync(blob, Cancellation)).Damaged.ShouldBe(
+            (await PlacementAsync("k")).Slots.Length
+        );
         await SettleAsync();
 
         await ShouldBeFullyRedundantAsync(code);

@@ -95,7 +95,12 @@ public sealed class PackZerosTests : IAsyncDisposable
 
     private async Task<byte[]> ReadPackAsync()
     {
-        await using var file = new FileStream(PackPath, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+        await using var file = new FileStream(
+            PackPath,
+            FileMode.Open,
+            FileAccess.Read,
+            FileShare.ReadWrite | FileShare.Delete
+        );
         var bytes = new byte[file.Length];
         await file.ReadExactlyAsync(bytes, Token);
         return bytes;
