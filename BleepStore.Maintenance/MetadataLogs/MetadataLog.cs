@@ -83,6 +83,9 @@ internal sealed partial class MetadataLog : IChangeLog, IAsyncDisposable
     /// <summary>The disks that receive new records.</summary>
     public IReadOnlyList<MetadataDisk> Disks => _segment.Disks;
 
+    /// <summary>The disks with needed segments whose records have not been verified since the start.</summary>
+    public IEnumerable<MetadataDisk> UnreadDisks => _copies.SelectMany(copies => copies.UnreadDisks).Distinct();
+
     public LogQuorum Quorum => _segment.Header.Quorum;
 
     /// <summary>The bytes logged since the latest snapshot began.</summary>
@@ -215,6 +218,31 @@ internal sealed partial class MetadataLog : IChangeLog, IAsyncDisposable
                 // The open file may have been written to since it was deleted.
                 segment.Copies.ForgetIfLost(disk);
                 _revision++;
+            }
+        }
+    }
+
+    /// <summary>Verifies the records on a disk that startup has not read. Call <see cref="ForgetUnread"/> afterward. Blocks.</summary>
+    public void VerifyUnread(MetadataDisk disk, Action onProgress)
+    {
+        foreach (var copies in _copies)
+        {
+            onProgress();
+            copies.VerifyUnread(disk, onProgress);
+        }
+    }
+
+    /// <summary>Stops counting the copies on a disk that <see cref="VerifyUnread"/> has not found intact. Blocks during a commit.</summary>
+    public void ForgetUnread(MetadataDisk disk)
+    {
+        lock (_lock)
+        {
+            var lost = _copies.Where(copies => copies.ForgetIfUnread(disk)).ToList();
+            if (lost.Count > 0)
+            {
+                Log.FilesLost(_logger, disk.Id, disk.Path);
+                _revision++;
+                UpdateAcceptance();
             }
         }
     }

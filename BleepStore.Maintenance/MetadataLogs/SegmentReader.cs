@@ -27,6 +27,16 @@ internal sealed class SegmentReader : IDisposable
     /// <summary>The position of the last record read.</summary>
     public LogPosition Position { get; private set; }
 
+    /// <summary>The total size of the records read.</summary>
+    public long RecordBytes { get; private set; }
+
+    /// <summary>Drops a copy from the page cache. After a failed sync, the cache may hold records that the disk does not.</summary>
+    public static void Evict(MetadataDisk disk, SegmentId id)
+    {
+        using var file = disk.Files.OpenFile(Path.Join(disk.Path, id.RelativePath), writable: false);
+        file?.Forget();
+    }
+
     /// <summary>Returns null if no copy has an intact header.</summary>
     /// <param name="disks">The directories that may hold a copy.</param>
     /// <exception cref="InvalidDataException">The segment is from a newer release.</exception>
@@ -64,6 +74,7 @@ internal sealed class SegmentReader : IDisposable
             {
                 Position = commit.Position;
                 _offset = _offset + SegmentFormat.RecordHeaderBytes + commit.Changes.Length;
+                RecordBytes += SegmentFormat.RecordHeaderBytes + commit.Changes.Length;
                 return commit;
             }
         }

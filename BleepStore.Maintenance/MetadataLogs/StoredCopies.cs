@@ -11,6 +11,7 @@ internal readonly record struct RecordPlace(long Index, long Offset);
 internal sealed class StoredCopies(string path)
 {
     private readonly ConcurrentDictionary<MetadataDisk, RecordPlace> _reached = new();
+    private readonly ConcurrentDictionary<MetadataDisk, UnreadSegment> _unread = new();
     private long _neededIndex;
 
     /// <summary>A copy is complete once it contains the log record with this index. It is 0 for a snapshot and for an empty segment.</summary>
@@ -26,6 +27,9 @@ internal sealed class StoredCopies(string path)
             ? [.. _reached.Where(copy => copy.Value.Index >= needed && copy.Key.IsOnline).Select(copy => copy.Key)]
             : [];
 
+    /// <summary>The disks whose copy counts as complete, but has not been verified yet.</summary>
+    public IEnumerable<MetadataDisk> UnreadDisks => _unread.Select(copy => copy.Key);
+
     public static StoredCopies Of(string path, IEnumerable<MetadataDisk> disks)
     {
         var copies = new StoredCopies(path);
@@ -39,6 +43,25 @@ internal sealed class StoredCopies(string path)
 
     /// <summary>Records that a disk's copy is durable up to a log record.</summary>
     public void Add(MetadataDisk disk, RecordPlace last) => _reached[disk] = last;
+
+    /// <summary>Counts a disk's copy as complete, unless <see cref="ForgetIfUnread"/> is called before it has been verified.</summary>
+    public void AddUnread(MetadataDisk disk, UnreadSegment segment)
+    {
+        _unread[disk] = segment;
+        Add(disk, last: default);
+    }
+
+    /// <summary>Verifies a disk's copy if it is unread. A corrupt or incomplete copy stays unread. Blocks.</summary>
+    public void VerifyUnread(MetadataDisk disk, Action onProgress)
+    {
+        if (_unread.TryGetValue(disk, out var segment) && segment.IsIntactOn(disk, onProgress))
+        {
+            _unread.TryRemove(disk, out _);
+        }
+    }
+
+    /// <summary>Forgets a disk's copy if it is still unread. Returns true in that case.</summary>
+    public bool ForgetIfUnread(MetadataDisk disk) => _unread.TryRemove(disk, out _) && _reached.TryRemove(disk, out _);
 
     /// <summary>Forgets a disk's copy if it is gone, unreadable or was replaced by an earlier version. Returns true in that case. Blocks.</summary>
     public bool ForgetIfLost(MetadataDisk disk)

@@ -7,6 +7,9 @@ namespace BleepStore.Maintenance.Snapshots;
 /// <summary>The snapshots and log segments that the disks held when the store was opened, and how they relate to the database.</summary>
 internal sealed class DiskHistory
 {
+    /// <summary>A disk's segments are verified, newest first, until their records have this size. Of the others, only the header is read.</summary>
+    public const int TailBytes = 16 << 20;
+
     private readonly Lock _lock = new();
     private readonly List<(MetadataDisk Disk, SnapshotInfo Info)> _snapshots = [];
     private readonly List<SegmentCopy> _segments = [];
@@ -57,7 +60,7 @@ internal sealed class DiskHistory
             .Concat(_snapshots.Select(copy => copy.Info.Log).Where(position => position is not null))
             .MaxBy(position => (position!.Value.Term, position.Value.Index));
 
-    /// <summary>Reads and verifies the whole log on every disk. Skips a disk that fails.</summary>
+    /// <summary>Reads and verifies the end of the log on every disk. Skips a disk that fails.</summary>
     /// <param name="keptTerm">Files of earlier terms are ignored (see <see cref="KeptMetadata"/>).</param>
     public static async Task<DiskHistory> ReadAsync(
         IEnumerable<MetadataDisk> disks,
@@ -113,15 +116,26 @@ internal sealed class DiskHistory
                 SnapshotFolder.DatabasePathOf(newest),
                 _snapshots.Where(copy => copy.Info.Order == newest.Order).Select(copy => copy.Disk)
             ),
-            .. links.Select(link =>
-                StoredCopies.Of(
-                    link.Header.Id.RelativePath,
-                    _segments
-                        .Where(segment => segment.Header == link.Header && segment.Last.Index >= link.Last.Index)
-                        .Select(segment => segment.Disk)
-                )
-            ),
+            .. links.Select(link => FindSegmentCopies(link.Header, link.Last.Index)),
         ];
+    }
+
+    private StoredCopies FindSegmentCopies(SegmentHeader header, long lastIndex)
+    {
+        var copies = new StoredCopies(header.Id.RelativePath);
+        foreach (var segment in _segments.Where(segment => segment.Header == header))
+        {
+            if (segment.IsUnread)
+            {
+                copies.AddUnread(segment.Disk, new UnreadSegment(header, lastIndex));
+            }
+            else if (segment.Last.Index >= lastIndex)
+            {
+                copies.Add(segment.Disk, last: default);
+            }
+        }
+
+        return copies;
     }
 
     private void Add(DiskHistory part)
@@ -148,20 +162,33 @@ internal sealed class DiskHistory
             }
         }
 
-        foreach (var id in SegmentId.List(disk.Files, disk.Path).Where(id => id.Term >= keptTerm))
+        // No segment has a later record than its successor, so the unread ones cannot change where the log ends.
+        var verifiedBytes = 0L;
+        var ids = SegmentId.List(disk.Files, disk.Path).Where(id => id.Term >= keptTerm);
+        foreach (var id in ids.OrderByDescending(id => (id.Term, id.Number)))
         {
+            onProgress();
             HighestTerm = Math.Max(HighestTerm, id.Term);
-
-            // After a failed sync, the page cache may hold records that the disk does not.
-            using (var file = disk.Files.OpenFile(Path.Join(disk.Path, id.RelativePath), writable: false))
+            var isUnread = verifiedBytes >= TailBytes;
+            if (!isUnread)
             {
-                file?.Forget();
+                SegmentReader.Evict(disk, id);
             }
 
             using var reader = SegmentReader.Open(disk.Files, [disk.Path], id, storeId);
-            if (reader is not null)
+            if (reader is null)
+            {
+                continue;
+            }
+
+            if (isUnread)
+            {
+                _segments.Add(new SegmentCopy(disk, reader.Header, reader.Position, Time: null, Next: null, IsUnread: true));
+            }
+            else
             {
                 _segments.Add(Scan(disk, reader, onProgress));
+                verifiedBytes += reader.RecordBytes;
             }
         }
     }
@@ -177,17 +204,19 @@ internal sealed class DiskHistory
             next = commit.Previous == Mark?.Position ? commit with { Changes = commit.Changes.ToArray() } : next;
         }
 
-        return new SegmentCopy(disk, reader.Header, reader.Position, time, next);
+        return new SegmentCopy(disk, reader.Header, reader.Position, time, next, IsUnread: false);
     }
 
     /// <summary>One disk's copy of a log segment.</summary>
     /// <param name="Time">The time of the last intact record, or null if there is none.</param>
     /// <param name="Next">The record that follows the database's last commit, if this copy has it.</param>
+    /// <param name="IsUnread">True if only the header was read. The other values are then those of an empty segment.</param>
     private sealed record SegmentCopy(
         MetadataDisk Disk,
         SegmentHeader Header,
         LogPosition Last,
         DateTimeOffset? Time,
-        LoggedCommit? Next
+        LoggedCommit? Next,
+        bool IsUnread
     );
 }

@@ -97,10 +97,10 @@ internal sealed class MetadataProtection : IMetadataHistory, IChangeGate, IAsync
     /// <summary>True if a claim sets aside what the disks hold, false if it never does, and null to decide by their content.</summary>
     public bool? KeepsHistory { get; set; }
 
-    /// <summary>True if the disks can restore the database as it was when it was opened.</summary>
+    /// <summary>True if the disks are known to be able to restore the database as it was when it was opened.</summary>
     public bool IsSaved =>
         _history?.FindCopies(HasKeys) is [_, ..] copies
-        && copies.TrueForAll(file => file.Disks.Count >= Math.Max(1, Disks.Wanted - 1));
+        && copies.TrueForAll(file => !file.UnreadDisks.Any() && file.Disks.Count >= Math.Max(1, Disks.Wanted - 1));
 
     public bool AcceptsChanges => _log?.AcceptsChanges ?? Disks.Parity == 0;
 
@@ -288,6 +288,28 @@ internal sealed class MetadataProtection : IMetadataHistory, IChangeGate, IAsync
             cancellationToken
         );
         return _latest = saved;
+    }
+
+    /// <summary>
+    /// Verifies the part of the log that startup has not read, and stops counting the copies that are corrupt, incomplete or unreadable.
+    /// Once it has completed, further calls touch no disk.
+    /// </summary>
+    public async Task VerifyUnreadLogAsync(CancellationToken cancellationToken)
+    {
+        if (_log is not { } log)
+        {
+            return;
+        }
+
+        await Task.WhenAll(
+            log.UnreadDisks.Select(async disk =>
+            {
+                // The shared instance runs one call per disk, and would fail a snapshot that is requested in the meantime.
+                var calls = new DiskCalls(_time, _logger);
+                await calls.TryRunAsync(disk, onProgress => log.VerifyUnread(disk, onProgress), cancellationToken);
+                await Task.Run(() => log.ForgetUnread(disk), cancellationToken);
+            })
+        );
     }
 
     /// <summary>Marks all snapshots as referring to data that may have been deleted. Returns false if a disk could not be updated.</summary>

@@ -238,6 +238,8 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
     /// <summary>Takes a snapshot if one is due. The job calls this every second.</summary>
     public async Task StepAsync(CancellationToken cancellationToken)
     {
+        // This comes before the first snapshot, which takes longer and may fail.
+        await _protection.VerifyUnreadLogAsync(cancellationToken);
         if (++_ticks % TicksPerInspection == 0)
         {
             await _protection.InspectIfAwakeAsync(cancellationToken);

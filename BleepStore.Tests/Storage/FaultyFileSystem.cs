@@ -45,6 +45,7 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
     private readonly Dictionary<FileOperation, int> _counts = [];
     private readonly List<(FileOperation Operation, int Number, Func<Exception> Fault)> _faults = [];
     private readonly Dictionary<FaultyFile, string> _open = [];
+    private long _bytesRead;
 
     /// <summary>True to simulate a file system without sparse files.</summary>
     public bool CannotPunch { get; set; }
@@ -72,6 +73,9 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
 
     /// <summary>The ranges that were read ahead, each with the number of counted reads that preceded it.</summary>
     public ConcurrentQueue<(long Offset, long Length, int Reads)> ReadAheads { get; } = new();
+
+    /// <summary>The bytes that all counted reads have returned.</summary>
+    public long BytesRead => Interlocked.Read(ref _bytesRead);
 
     /// <summary>Sizes of the writes so far.</summary>
     public List<int> WriteSizes { get; } = [];
@@ -224,7 +228,9 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
                     ? DiskErrors.Input()
                     : null
             );
-            return inner.Read(buffer, offset);
+            int count = inner.Read(buffer, offset);
+            Interlocked.Add(ref owner._bytesRead, count);
+            return count;
         }
 
         public int ReadCached(Span<byte> buffer, long offset) =>

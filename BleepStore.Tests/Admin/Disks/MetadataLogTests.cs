@@ -1,5 +1,6 @@
 using System.Text;
 using BleepStore.Maintenance.MetadataLogs;
+using BleepStore.Maintenance.Snapshots;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Engines;
 using BleepStore.Metadata.Listing;
@@ -324,6 +325,50 @@ public sealed class MetadataLogTests : IAsyncDisposable
 
         (Log.Tolerance.Disks, Log.Revision).ShouldBe((1, 1));
     }
+
+    [Fact]
+    public async Task A_start_reads_only_the_end_of_a_long_log_and_still_recognizes_an_older_database()
+    {
+        const int RecordBytes = 1 << 20;
+        var record = new string('x', RecordBytes);
+        Open("ab");
+        var early = Commit("early");
+        for (var number = 0; number < 4; number++)
+        {
+            Commit(record);
+            Log.Cut();
+        }
+
+        for (var bytes = 0; bytes < DiskHistory.TailBytes; bytes += RecordBytes)
+        {
+            Commit(record);
+        }
+
+        var previous = Commit("previous");
+        var last = Commit("last");
+        Log.Cut();
+        await Log.DisposeAsync();
+
+        var current = await ReadHistoryAsync(last);
+
+        FilesOf(0).BytesRead.ShouldBeInRange(DiskHistory.TailBytes, DiskHistory.TailBytes + RecordBytes);
+        current.IsNewer.ShouldBeFalse();
+        current.Tail.ShouldBeNull();
+        var crashed = await ReadHistoryAsync(previous);
+        crashed.IsNewer.ShouldBeFalse();
+        (crashed.Tail?.Position).ShouldBe(last);
+        (await ReadHistoryAsync(early)).IsNewer.ShouldBeTrue();
+    }
+
+    private Task<DiskHistory> ReadHistoryAsync(LogPosition database) =>
+        DiskHistory.ReadAsync(
+            _disks,
+            StoreId,
+            new LogMark(database, IsCurrent: true),
+            keptTerm: 0,
+            new DiskCalls(_time, NullLogger.Instance),
+            Token
+        );
 
     private void Open(string devices, long term = 2, LogPosition? position = null, TimeProvider? time = null)
     {

@@ -286,6 +286,72 @@ public sealed class MetadataRestoreTests
         await store.ShouldHaveAsync("second");
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_part_of_the_log_that_a_start_skips_is_verified_afterward_and_replaced(bool isDamaged)
+    {
+        const int ValueBytes = 1 << 20;
+        await using var store = new PoolDeployment(disks: 2, "1+1");
+        await store.StartAsync();
+        await store.PauseSnapshotsAsync();
+        await store.PutAsync("early-object", 100);
+        var running = store.Server.Services.GetRequiredService<OpenedStore>();
+        running.Protection!.Log!.Cut();
+        for (var bytes = 0; bytes < DiskHistory.TailBytes; bytes += ValueBytes)
+        {
+            await running.Metadata.ExecuteAsync(
+                new UpdateProperty
+                {
+                    Time = default,
+                    Name = $"test/{bytes}",
+                    Expected = null,
+                    Value = new string('x', ValueBytes),
+                },
+                Token
+            );
+        }
+
+        await store.StopAsync(isClean: false);
+        foreach (var file in store.LogFiles)
+        {
+            var content = await File.ReadAllBytesAsync(file, Token);
+            var offset = content.AsSpan().IndexOf("early-object"u8);
+            if (isDamaged && offset >= 0)
+            {
+                content[offset] ^= 1;
+                await File.WriteAllBytesAsync(file, content, Token);
+            }
+        }
+
+        await using (var opened = await StoreOpener.OpenAsync(store.LoadOptions(), new HostEnvironmentValues(), Token))
+        {
+            var protection = opened.Protection.ShouldNotBeNull();
+            var log = protection.Log.ShouldNotBeNull();
+            log.UnreadDisks.ShouldNotBeEmpty();
+            log.Tolerance.Disks.ShouldBe(1);
+
+            await protection.VerifyUnreadLogAsync(Token);
+
+            log.UnreadDisks.ShouldBeEmpty();
+            log.Tolerance.Disks.ShouldBe(isDamaged ? 0 : 1);
+            log.AcceptsChanges.ShouldBe(!isDamaged);
+        }
+
+        await store.StartAsync();
+        await store.PauseSnapshotsAsync();
+
+        // The server verifies the log before its first snapshot, and each lost copy raises the revision.
+        var restarted = store.Server.Services.GetRequiredService<OpenedStore>();
+        restarted.Protection!.Log!.Revision.ShouldBeGreaterThanOrEqualTo(isDamaged ? 1 : 0);
+        await store.PutAsync("late-object", 100);
+        await store.StopAsync(isClean: false);
+        Directory.Delete(store.Data, recursive: true);
+        await store.RunAsync(ExitCodes.Success, "disk", "restore-metadata");
+        await store.StartAsync();
+        await store.ShouldHaveAsync("early-object", "late-object");
+    }
+
     [Fact]
     public async Task A_wrong_root_key_does_not_replace_the_right_one_in_the_snapshots()
     {
