@@ -12,6 +12,7 @@ using BleepStore.Configuration.Values;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Maintenance.Presence;
 using BleepStore.Metadata;
+using BleepStore.Provisioning.Restart;
 using BleepStore.Provisioning.Store;
 using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Pipeline;
@@ -53,6 +54,9 @@ internal sealed class OverviewReader(
     // Verifying the disks of a healthy pool can take ten seconds.
     public static readonly TimeSpan PartTimeout = TimeSpan.FromSeconds(20);
 
+    // The restart check must reach its own limit first, because only it can tell a step that hangs from a plan that is merely slow.
+    public static readonly TimeSpan RestartTimeout = RestartMonitor.TimeLimit + TimeSpan.FromSeconds(15);
+
     private readonly long _started = time.GetTimestamp();
 
     /// <summary>Reads the status.</summary>
@@ -93,7 +97,7 @@ internal sealed class OverviewReader(
         // During an outage, the restart check would only repeat it, and its failure would outlast it.
         var rehearsal =
             verifies && isServing
-                ? await ReadPartAsync("the restart verdict", RehearseAsync, cancellationToken)
+                ? await ReadPartAsync("the restart verdict", RestartTimeout, RehearseAsync, cancellationToken)
                 : default;
         var cluster = monitor is null
             ? default
@@ -108,8 +112,8 @@ internal sealed class OverviewReader(
 
         // A database that fails is one finding, however many parts need it.
         var databaseError = counts.Error ?? destinations.Error;
-        string?[] errors = [cluster.Error, space.Error, isServing ? databaseError : null, peers.Error];
-        string?[] doubts = databaseError is null ? [access.Error, effects.Error, rehearsal.Error] : [];
+        string?[] errors = [cluster.Error, space.Error, isServing ? databaseError : null, peers.Error, rehearsal.Error];
+        string?[] doubts = databaseError is null ? [access.Error, effects.Error] : [];
         KnownServer[] known = [servers.DescribeSelf(probes), .. peers.Value ?? []];
         List<StatusFinding> found =
         [
