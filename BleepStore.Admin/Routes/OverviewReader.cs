@@ -37,6 +37,7 @@ internal sealed class OverviewReader(
     HealthMonitor health,
     DrainState drain,
     IntegrityChecks checks,
+    ScrubOptions scrub,
     BackupHistory backups,
     ReplicationReporter replication,
     TierReporter tiers,
@@ -193,7 +194,12 @@ internal sealed class OverviewReader(
             options.Server.IsReadOnly,
             lastBackup,
             checks.LastScrubbed
-        );
+        )
+        {
+            ScrubNote = scrub.CostlyMount is { } mount
+                ? $"Scheduled scrubs are off, because {mount.Path} is on {mount.Kind}, where reads may cost money. Set scrub.interval to turn them on."
+                : null,
+        };
 
     // The wait for a silent server is deliberate, so it must not use up the time for the reads.
     private Task<(KnownServer[]? Value, string? Error)> ReadPeersAsync(

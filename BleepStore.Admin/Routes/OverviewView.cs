@@ -64,7 +64,12 @@ internal sealed record ServerSummary(
     bool ReadOnly,
     DateTimeOffset? LastBackup,
     DateTimeOffset? LastScrub
-);
+)
+{
+    /// <summary>Says why no scrub is scheduled although the configuration has an interval. Otherwise null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? ScrubNote { get; init; }
+}
 
 /// <summary>The contents of the store.</summary>
 /// <param name="Bytes">The logical size of all versions.</param>

@@ -69,7 +69,7 @@ internal static class StatusScreen
             ("Replication", replicationLines),
             ("Jobs", jobLines),
             ("Last backup", [lastBackup]),
-            ("Last scrub", [lastScrub]),
+            ("Last scrub", [lastScrub, about.ScrubNote]),
         ];
         var findings = view.Findings ?? [];
         string[] lines =

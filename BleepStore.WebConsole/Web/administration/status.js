@@ -93,6 +93,7 @@ function render(overview) {
         ['Mode', server.read_only ? 'Read-only' : undefined],
         ['Last backup', date(server.last_backup) || 'None known'],
         ['Last scrub', date(server.last_scrub)],
+        ['Scrub schedule', server.scrub_note],
       ]),
     ),
   ];
