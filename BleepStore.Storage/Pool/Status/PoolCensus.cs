@@ -327,7 +327,9 @@ internal sealed class PoolCensus(
         {
             yield return StatusKinds
                 .DiskUnusable.Create(
-                    node.Length == 0 ? "No disk is usable." : $"Node {node} has not reported any disk."
+                    node.Length == 0
+                        ? "The metadata records no disk of this server."
+                        : $"Node {node} has not reported any disk."
                 )
                 .On(node);
         }

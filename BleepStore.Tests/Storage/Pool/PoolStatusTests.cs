@@ -8,6 +8,16 @@ namespace BleepStore.Tests.Storage.Pool;
 public sealed class PoolStatusTests : PoolTest
 {
     [Fact]
+    public async Task An_empty_map_is_reported_without_a_guess_about_the_disks()
+    {
+        AddNode("");
+
+        await StartAsync("");
+
+        Pool.Status.Problems.ShouldContain("The metadata records no disk of this server.");
+    }
+
+    [Fact]
     public async Task A_shard_that_disappears_from_a_running_pool_is_found_by_the_periodic_search()
     {
         await StartAsync("......");
