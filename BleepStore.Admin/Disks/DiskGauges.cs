@@ -1,6 +1,5 @@
 using System.Diagnostics.Metrics;
 using BleepStore.Admin.Observability.Metrics;
-using BleepStore.Common;
 using BleepStore.Maintenance.Snapshots;
 using BleepStore.Provisioning.Store;
 using BleepStore.Storage.Pool;
@@ -68,7 +67,7 @@ internal sealed class DiskGauges : IGaugeSet
         );
         _meter.CreateObservableGauge(
             "bleepstore_pool_search_advancing",
-            () => IsOnlySearching(store.Disks) ? 1 : 0,
+            () => DisksCondition.IsOnlySearching(_pool, store.Disks) ? 1 : 0,
             description: "1 while the pool's only problem is a search for missing shards, and that search makes progress."
         );
         if (snapshots is not null)
@@ -101,19 +100,6 @@ internal sealed class DiskGauges : IGaugeSet
             new(disk.Status.Errors.Write, [.. LabelsOf(disk), new("type", "write")]),
             new(disk.Status.Errors.Checksum, [.. LabelsOf(disk), new("type", "checksum")]),
         ];
-
-    // The alert rules ignore a degraded pool while this is true, so every other problem must make it false.
-    private bool IsOnlySearching(LocalDiskSet? local)
-    {
-        if (_pool.Inventory.Progress is not { IsAdvancing: true })
-        {
-            return false;
-        }
-
-        var status = _pool.Status;
-        return status.Findings.All(finding => finding.Code == StatusKinds.RedundancyUnverified.Code)
-            && DisksCondition.ListUnusable(status, local).Count == 0;
-    }
 
     private void AddPerDisk(string name, string description, Func<DiskStatus, long?> read) =>
         _meter.CreateObservableGauge(

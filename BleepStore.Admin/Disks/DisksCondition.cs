@@ -25,6 +25,19 @@ internal sealed class DisksCondition(PoolObjectStorage pool, LocalDiskSet? local
             ),
         ];
 
+    /// <summary>The alert rules ignore a degraded pool while this is true, so every other problem must make it false.</summary>
+    public static bool IsOnlySearching(PoolObjectStorage pool, LocalDiskSet? local)
+    {
+        if (pool.Inventory.Progress is not { IsAdvancing: true })
+        {
+            return false;
+        }
+
+        var status = pool.Status;
+        return status.Findings.All(finding => finding.Code == StatusKinds.RedundancyUnverified.Code)
+            && DisksCondition.ListUnusable(status, local).Count == 0;
+    }
+
     public static StatusFinding DescribeUnusable(PoolObjectStorage pool, DiskStatus directory)
     {
         var wasDrained = pool.Context.Layout.Map.Disks.Any(entry =>

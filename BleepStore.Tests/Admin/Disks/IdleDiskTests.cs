@@ -1,4 +1,6 @@
 using BleepStore.Admin.Disks;
+using BleepStore.Provisioning.Restart;
+using BleepStore.Provisioning.Store;
 using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Pool.Disks;
@@ -52,6 +54,9 @@ public sealed class IdleDiskTests
         });
 
         disks.IsIdle.ShouldBeTrue();
+        var opened = store.Server.Services.GetRequiredService<OpenedStore>();
+        SparedDisks.Of(opened, ["logging.level"]).IncludesPrimary.ShouldBeTrue();
+        SparedDisks.Of(opened, ["logging.level", "storage.disks"]).IncludesPrimary.ShouldBeFalse();
 
         // The server's clock may be too far ahead for a client's signature by now.
         var disk = disks.Disks[0];
@@ -59,6 +64,7 @@ public sealed class IdleDiskTests
         await using var content = await disk.OpenAsync(shard, 0, shard.Length, Token);
         content.ShouldNotBeNull();
         disks.IsIdle.ShouldBeFalse();
+        SparedDisks.Of(opened, []).IncludesPrimary.ShouldBeFalse();
     }
 
     [Fact]

@@ -43,6 +43,8 @@ internal sealed class MemoryDisk(DiskId id, DiskStatus status) : ILocalDisk
 
     public bool IsChecked { get; set; }
 
+    public bool IsIdle { get; set; }
+
     public bool IsWaking
     {
         get

@@ -1,3 +1,4 @@
+using BleepStore.Admin.Disks;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Status;
@@ -108,6 +109,27 @@ public sealed class ShardSearchTests : PoolTest
         Disks[0].Resume();
         await checking;
         Pool.Inventory.Progress.ShouldBeNull();
+    }
+
+    [Fact]
+    public async Task A_search_silences_the_alerts_only_while_it_is_the_only_problem()
+    {
+        await StartWithoutLengthsAsync();
+        await SettleAsync();
+        Disks[0].Status = Disks[0].Status with { IsUnchecked = true };
+        Disks[0].Hang();
+        DisksCondition.IsOnlySearching(Pool, local: null).ShouldBeFalse();
+
+        var checking = Pool.Inventory.CheckAsync(Cancellation);
+
+        await TestTimeout.UntilAsync(() => Pool.Inventory.Progress is { Listed: 8 });
+        DisksCondition.IsOnlySearching(Pool, local: null).ShouldBeTrue();
+        RedundancyText.OfPool(Pool.Status, isCluster: false).ShouldContain("missing shards is about 50% done");
+        SetOnline(Disks[0], isOnline: false);
+        DisksCondition.IsOnlySearching(Pool, local: null).ShouldBeFalse();
+        SetOnline(Disks[0], isOnline: true);
+        Disks[0].Resume();
+        await checking;
     }
 
     [Fact]
