@@ -11,6 +11,7 @@ root.Subcommands.Add(new ScaleCommand());
 root.Subcommands.Add(new PeersCommand());
 root.Subcommands.Add(new JobsCommand());
 root.Subcommands.Add(new RebuildCommand());
+root.Subcommands.Add(new KeysCommand());
 root.Subcommands.Add(new ReplicationCommand());
 root.Subcommands.Add(new TieringCommand());
 root.Subcommands.Add(new MicroCommand());

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Builds the server like a release, and prints the measurements in docs/reference/performance.md. Takes about two hours.
-#   docs/measure.sh                 Run all parts.
+#   docs/measure.sh                 Run all parts except keys.
 #   docs/measure.sh single pool     Run some of them: single, pool, cluster, cluster-default, jobs-single, jobs-pool, jobs-cluster,
 #                                   jobs-cluster-default, process, stateless, database-cluster, garbage, rebuild, replication, tiering.
+#   docs/measure.sh keys            Measure one node with 1, 10 and 100 million keys. Takes more than an hour.
 # Requires Linux, an idle host, and 100 GB on a real disk in TMPDIR. Run ./test.sh --release once to install MinIO, Garage, s5cmd, etcd and PostgreSQL.
 # Environment variables:
 #   SERVER=FILE         Measure this bleepstore executable instead of building one.
@@ -32,6 +33,7 @@ declare -A commands=(
     [database-cluster]="scale --only pool-writes,pool-rebuild,pool-idle --seconds 10"
     [garbage]="scale --only pool-backlog --size 64KiB --delay 160 --long-seconds 180"
     [rebuild]="rebuild"
+    [keys]="keys"
     [replication]="replication"
     [tiering]="tiering --tls"
 )

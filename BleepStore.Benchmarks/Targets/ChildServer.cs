@@ -8,6 +8,7 @@ namespace BleepStore.Benchmarks.Targets;
 /// <summary>A server child process that is killed on disposal.</summary>
 internal sealed partial class ChildServer : IAsyncDisposable
 {
+    private const int SigTerm = 15;
     private const int SigCont = 18;
     private const int SigStop = 19;
 
@@ -36,6 +37,8 @@ internal sealed partial class ChildServer : IAsyncDisposable
     public Uri? AdminUrl { get; private set; }
 
     public int ProcessId => _process.Id;
+
+    public bool HasExited => _process.HasExited;
 
     /// <summary>The time from process start until the ready file appeared.</summary>
     public TimeSpan ReadyAfter { get; private set; }
@@ -86,9 +89,13 @@ internal sealed partial class ChildServer : IAsyncDisposable
     }
 
     /// <summary>Repeats an action that fails while the server is starting.</summary>
-    public async Task RetryAsync(Func<Task> action, CancellationToken cancellationToken)
+    public Task RetryAsync(Func<Task> action, CancellationToken cancellationToken) =>
+        RetryAsync(action, RetryDelay, cancellationToken);
+
+    /// <summary>Repeats an action that fails while the server is starting, with the given pause between attempts.</summary>
+    public async Task RetryAsync(Func<Task> action, TimeSpan pause, CancellationToken cancellationToken)
     {
-        for (var started = Stopwatch.GetTimestamp(); ; await Task.Delay(RetryDelay, cancellationToken))
+        for (var started = Stopwatch.GetTimestamp(); ; await Task.Delay(pause, cancellationToken))
         {
             try
             {
@@ -115,6 +122,17 @@ internal sealed partial class ChildServer : IAsyncDisposable
 
     /// <summary>Continues a paused process.</summary>
     public void Resume() => Send(SigCont);
+
+    /// <summary>Sends SIGTERM, and waits for a clean exit.</summary>
+    public async Task StopAsync(CancellationToken cancellationToken)
+    {
+        Send(SigTerm);
+        await _process.WaitForExitAsync(cancellationToken);
+        if (_process.ExitCode != 0)
+        {
+            throw new Load.LoadException($"{_process.StartInfo.FileName} exited with {_process.ExitCode}:\n{Log()}");
+        }
+    }
 
     /// <summary>Kills the process and its children, such as etcd. BleepStore is crash-safe, and the baseline servers' data is disposable.</summary>
     public void Kill() => _process.Kill(entireProcessTree: true);

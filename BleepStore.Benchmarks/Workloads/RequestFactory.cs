@@ -38,6 +38,8 @@ internal sealed class RequestFactory(S3Endpoint endpoint, TimeProvider time)
     public PreparedRequest PutConfiguration(string name, string document) =>
         Document(BucketPath, [(name, "")], document, method: "PUT");
 
+    public PreparedRequest DeleteConfiguration(string name) => Presigned("DELETE", BucketPath, [(name, "")], null);
+
     public PreparedRequest Get(string key, long lengthBytes) =>
         Presigned("GET", endpoint.PathOf(key), [], null, responseBytes: lengthBytes);
 
