@@ -183,7 +183,9 @@ internal sealed class DiskHistory
 
             if (isUnread)
             {
-                _segments.Add(new SegmentCopy(disk, reader.Header, reader.Position, Time: null, Next: null, IsUnread: true));
+                _segments.Add(
+                    new SegmentCopy(disk, reader.Header, reader.Position, Time: null, Next: null, IsUnread: true)
+                );
             }
             else
             {
