@@ -101,6 +101,7 @@ internal static unsafe partial class ChecksumVfs
         if (state->IsWal)
         {
             state->HasChecksums = StateOf(DatabaseFileOf(name))->HasChecksums;
+            UseDataSync(file, name);
             return code;
         }
 
@@ -182,7 +183,13 @@ internal static unsafe partial class ChecksumVfs
             );
         }
 
-        return state->Inner->Write(file, buffer, count, offset);
+        var code = state->Inner->Write(file, buffer, count, offset);
+        if (code == raw.SQLITE_OK && state->IsWal && count == PageBytes)
+        {
+            WriteZerosAhead(file, offset + count);
+        }
+
+        return code;
     }
 
     private static uint PageAt(long offset) => (uint)(offset / PageBytes) + 1;
@@ -236,10 +243,10 @@ internal static unsafe partial class ChecksumVfs
         public nint Close;
         public delegate* unmanaged<IoMethods**, byte*, int, long, int> Read,
             Write;
-        public nint Truncate,
-            Sync,
-            FileSize,
-            Lock,
+        public nint Truncate;
+        public delegate* unmanaged<IoMethods**, int, int> Sync;
+        public delegate* unmanaged<IoMethods**, long*, int> FileSize;
+        public nint Lock,
             Unlock,
             CheckReservedLock,
             FileControl,
@@ -256,11 +263,13 @@ internal static unsafe partial class ChecksumVfs
     {
         public IoMethods Methods;
         public IoMethods* Inner;
-        public long FramePageOffset;
+        public long FramePageOffset,
+            KnownLength;
         public uint FramePage;
         public int Capabilities;
         public bool IsWal,
             IsNew,
-            HasChecksums;
+            HasChecksums,
+            WasSynced;
     }
 }

@@ -41,6 +41,7 @@ internal static partial class LinuxCalls
     private const int NoWait = 8;
     private const int PunchHoleMode = 2;
     private const int DoNotFollowLinks = 0x100;
+    private const int EmptyPath = 0x1000;
     private const uint BasicFields = 0x7ff;
     private const uint BirthTimeField = 0x800;
     private const int BlockSize = 512;
@@ -200,6 +201,10 @@ internal static partial class LinuxCalls
     public static (ulong Device, ulong Inode)? Identify(string path) =>
         Stat(path) is { } file ? (file.Device, file.Inode) : null;
 
+    /// <summary>Identifies an open file. Returns null if the descriptor is invalid.</summary>
+    public static (ulong Device, ulong Inode)? Identify(int descriptor) =>
+        descriptor >= 0 && Stat("", EmptyPath, descriptor) is { } file ? (file.Device, file.Inode) : null;
+
     /// <summary>Returns a file's inode number, its number of hard links and its size, or null if they are unavailable.</summary>
     public static (ulong Inode, uint Links, long Length)? CountLinks(string path) =>
         Stat(path) is { } file ? (file.Inode, file.Links, file.Length) : null;
@@ -218,7 +223,7 @@ internal static partial class LinuxCalls
         uint Owner,
         uint Links,
         long Length
-    )? Stat(string path, int flags = DoNotFollowLinks)
+    )? Stat(string path, int flags = DoNotFollowLinks, int directory = CurrentDirectory)
     {
         if (!OperatingSystem.IsLinux())
         {
@@ -230,7 +235,7 @@ internal static partial class LinuxCalls
         var fields = stackalloc ulong[32];
         try
         {
-            if (StatXCore(CurrentDirectory, path, flags, BasicFields | BirthTimeField, fields) != 0)
+            if (StatXCore(directory, path, flags, BasicFields | BirthTimeField, fields) != 0)
             {
                 return null;
             }

@@ -46,6 +46,18 @@ public sealed class FailedSyncTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public async Task A_commit_syncs_only_the_data_of_the_WAL()
+    {
+        using var directory = new TemporaryDirectory();
+        using var faults = await FaultLibrary.CompileAsync(Token);
+        await using var bed = await FaultFixture.StartAsync(directory.Path, faults.Environment, Token);
+
+        faults.Fail("fsync", "metadata.db-wal$");
+
+        (await bed.TryPutAsync("key", 100, Token)).ShouldBeTrue();
+    }
+
+    [Fact]
     public async Task A_new_root_key_that_cannot_be_synced_is_not_used()
     {
         using var faults = await FaultLibrary.CompileAsync(Token);

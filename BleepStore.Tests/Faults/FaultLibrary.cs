@@ -66,7 +66,7 @@ internal sealed class FaultLibrary : IDisposable
         #define REAL(name) static __typeof__(name) *real; if (real == NULL) real = (__typeof__(name) *)dlsym(RTLD_NEXT, #name)
         #define FAIL(error) do { int e = (error); if (e != 0) { errno = e; return -1; } } while (0)
 
-        int fsync(int file) { REAL(fsync); FAIL(file_rule("sync", file)); return real(file); }
+        int fsync(int file) { REAL(fsync); FAIL(file_rule("sync", file)); FAIL(file_rule("fsync", file)); return real(file); }
         int fdatasync(int file) { REAL(fdatasync); FAIL(file_rule("sync", file)); return real(file); }
         ssize_t pwrite(int file, const void *bytes, size_t count, off_t offset)
         { REAL(pwrite); FAIL(file_rule("write", file)); return real(file, bytes, count, offset); }
@@ -114,7 +114,7 @@ internal sealed class FaultLibrary : IDisposable
     }
 
     /// <summary>From now on that call fails on files whose path contains <paramref name="pathPart"/>.</summary>
-    /// <param name="call"><c>sync</c>, <c>write</c>, <c>read</c>, <c>create</c> or <c>unlink</c>.</param>
+    /// <param name="call"><c>sync</c> (of either kind), <c>fsync</c>, <c>write</c>, <c>read</c>, <c>create</c> or <c>unlink</c>.</param>
     /// <param name="pathPart">A part of the path. For <c>sync</c>, <c>write</c> and <c>read</c>, a final <c>$</c> matches the end of the path.</param>
     /// <param name="error">The system's error number.</param>
     public void Fail(string call, string pathPart, int error = InputOutputError)
