@@ -9,7 +9,7 @@ namespace BleepStore.Storage.Local.Packs;
 internal sealed class PackAppender : IAsyncDisposable
 {
     /// <summary>The number of small batches after which a pack is expected to receive many more.</summary>
-    public const int SmallBatchesBeforeZeros = 32;
+    public const int SmallBatchesBeforeZeros = 8;
 
     // Writing a larger batch twice would cost more than the journal commit that the zeros save.
     private const int SmallBatchBytes = 64 << 10;
