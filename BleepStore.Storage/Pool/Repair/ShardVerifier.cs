@@ -7,11 +7,17 @@ using BleepStore.Storage.Pool.Status;
 namespace BleepStore.Storage.Pool.Repair;
 
 /// <summary>
-/// Reads this node's shards for a scrub. All disks work at once, but each reads one shard at a time, in the order of the calls. Thread-safe.
+/// Reads this node's shards for a scrub. All disks work at once, and each starts its shards in the order of the calls. Thread-safe.
 /// </summary>
 internal sealed class ShardVerifier(PoolContext pool, DamageReports damage)
 {
+    /// <summary>A disk reads the next small shards while the CPU verifies one. Each is a single request, so they add no seeks.</summary>
+    public const int ShardsPerDisk = 3;
+
     private readonly ConcurrentDictionary<DiskId, SemaphoreSlim> _turns = new();
+
+    // A hard disk would seek back and forth between large shards, so it reads only one of them at a time.
+    private readonly ConcurrentDictionary<DiskId, SemaphoreSlim> _largeTurns = new();
 
     /// <summary>Returns the total length of the shards that <see cref="VerifyAsync"/> would read. Performs no I/O.</summary>
     public long Measure(StoredBlob blob) => ListOwn(pool.Layout, blob).Sum(static own => own.Shard.Length);
@@ -63,7 +69,10 @@ internal sealed class ShardVerifier(PoolContext pool, DamageReports damage)
 
     private async Task<ShardState?> ReadAsync(IDisk disk, Shard shard, CancellationToken cancellationToken)
     {
-        var turn = _turns.GetOrAdd(disk.Id, static _ => new SemaphoreSlim(1));
+        var turn =
+            shard.Length > BlobReadStream.ReadAheadBytes
+                ? _largeTurns.GetOrAdd(disk.Id, static _ => new SemaphoreSlim(1))
+                : _turns.GetOrAdd(disk.Id, static _ => new SemaphoreSlim(ShardsPerDisk));
         await turn.WaitAsync(cancellationToken);
         try
         {

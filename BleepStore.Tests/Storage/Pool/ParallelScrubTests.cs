@@ -2,10 +2,11 @@ using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.S3.Content.Reading;
 using BleepStore.Storage.Local;
+using BleepStore.Storage.Pool.Repair;
 
 namespace BleepStore.Tests.Storage.Pool;
 
-/// <summary>A scrub keeps every disk of a pool busy with one shard at a time, within its rate, and yields to clients.</summary>
+/// <summary>A scrub keeps every disk of a pool busy with a few shards, within its rate, and yields to clients.</summary>
 public sealed class ParallelScrubTests : PoolTest
 {
     private readonly CheckRun _run = new("scrub", DateTimeOffset.UnixEpoch);
@@ -14,10 +15,28 @@ public sealed class ParallelScrubTests : PoolTest
     [Theory]
     [InlineData("4+2")]
     [InlineData("1+1")]
-    public async Task Every_disk_reads_one_shard_at_a_time(string code)
+    public async Task Every_disk_reads_a_few_small_shards_at_a_time(string code)
     {
         await StartAsync("......", code);
         await FillAsync(60, large: Small);
+        Disks.ForEach(disk => disk.Hang());
+
+        var scrubbing = ScrubAsync(rate: 0, Cancellation);
+
+        await TestTimeout.UntilAsync(() => Disks.TrueForAll(disk => disk.Hung >= ShardVerifier.ShardsPerDisk));
+        Disks.ShouldAllBe(disk => disk.Hung == ShardVerifier.ShardsPerDisk);
+        Disks.ForEach(disk => disk.Resume());
+        await scrubbing;
+        _checkpoints.Count.ShouldBe(60);
+        _checkpoints.SequenceEqual(_checkpoints.Order()).ShouldBeTrue();
+        _run.Findings().ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_disk_reads_one_large_shard_at_a_time()
+    {
+        await StartAsync("..", "1+1");
+        await FillAsync(2, large: BlobReadStream.ReadAheadBytes + 1, small: BlobReadStream.ReadAheadBytes + 1);
         Disks.ForEach(disk => disk.Hang());
 
         var scrubbing = ScrubAsync(rate: 0, Cancellation);
@@ -26,9 +45,6 @@ public sealed class ParallelScrubTests : PoolTest
         Disks.ShouldAllBe(disk => disk.Hung == 1);
         Disks.ForEach(disk => disk.Resume());
         await scrubbing;
-        _checkpoints.Count.ShouldBe(60);
-        _checkpoints.SequenceEqual(_checkpoints.Order()).ShouldBeTrue();
-        _run.Findings().ShouldBeEmpty();
     }
 
     [Fact]
@@ -39,7 +55,7 @@ public sealed class ParallelScrubTests : PoolTest
         Disks[1].Hang();
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(Cancellation);
         var scrubbing = ScrubAsync(rate: 0, stop.Token);
-        await TestTimeout.UntilAsync(() => Disks[1].Hung == 1);
+        await TestTimeout.UntilAsync(() => Disks[1].Hung == ShardVerifier.ShardsPerDisk);
 
         await stop.CancelAsync();
 
@@ -79,7 +95,7 @@ public sealed class ParallelScrubTests : PoolTest
 
         var scrubbing = ScrubAsync(rate: 0, Cancellation);
 
-        await TestTimeout.UntilAsync(() => Volatile.Read(ref asked) == Disks.Count);
+        await TestTimeout.UntilAsync(() => Volatile.Read(ref asked) == 2 * Disks.Count);
         Disks.Sum(disk => disk.Hung).ShouldBe(0);
         Disks.ForEach(disk => disk.Resume());
         await TestTimeout.StepUntilAsync(() =>
