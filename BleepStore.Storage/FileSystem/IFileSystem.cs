@@ -29,6 +29,16 @@ public interface IFileSystem
     /// <summary>Durably creates a directory and its parents with owner-only permissions. Returns false if it already existed.</summary>
     bool CreateDirectory(string path);
 
+    /// <summary>Like <see cref="CreateDirectory"/>, for several directories in an existing one.</summary>
+    void CreateDirectories(string parent, IEnumerable<string> names)
+    {
+        ArgumentNullException.ThrowIfNull(names);
+        foreach (var name in names)
+        {
+            CreateDirectory(Path.Join(parent, name));
+        }
+    }
+
     /// <summary>
     /// Renames a file within one file system. Throws <see cref="IOException"/> if <paramref name="to"/> exists. The rename is durable
     /// after a directory sync.

@@ -122,15 +122,7 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
             CreateDirectory(parent);
         }
 
-        if (OperatingSystem.IsWindows())
-        {
-            Directory.CreateDirectory(path);
-        }
-        else
-        {
-            Directory.CreateDirectory(path, OwnerOnly);
-        }
-
+        CreateUnsynced(path);
         if (!string.IsNullOrEmpty(parent))
         {
             using var opened = OpenDirectory(parent);
@@ -138,6 +130,25 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
         }
 
         return true;
+    }
+
+    /// <inheritdoc/>
+    public void CreateDirectories(string parent, IEnumerable<string> names)
+    {
+        ArgumentNullException.ThrowIfNull(names);
+        using var opened = OpenDirectory(parent);
+        try
+        {
+            foreach (var name in names)
+            {
+                CreateUnsynced(Path.Join(parent, name));
+            }
+        }
+        finally
+        {
+            // A directory that exists counts as durable.
+            opened.Sync();
+        }
     }
 
     /// <inheritdoc/>
@@ -253,6 +264,18 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
         catch (IOException exception) when (DurableFile.IsFull(exception))
         {
             throw new StorageFullException(exception.Message);
+        }
+    }
+
+    private static void CreateUnsynced(string directory)
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            Directory.CreateDirectory(directory);
+        }
+        else
+        {
+            Directory.CreateDirectory(directory, OwnerOnly);
         }
     }
 

@@ -49,6 +49,18 @@ internal sealed class BlobDirectories : IDisposable
     /// <summary>Opens the directory for a blob, durably creating it if needed. Call this before renaming the blob into it.</summary>
     public IStorageDirectory OpenFor(BlobId id) => Open((byte)id.Sequence);
 
+    /// <summary>
+    /// Creates all directories with one sync. Otherwise, each of a hard disk's first blobs would wait for a journal commit of its own. Blocks
+    /// the calling thread.
+    /// </summary>
+    public void CreateAll()
+    {
+        lock (_lock)
+        {
+            _root.FileSystem.CreateDirectories(_root.Path, _paths.Select(static path => Path.GetFileName(path)));
+        }
+    }
+
     /// <summary>Durably deletes a blob's file. Concurrent deletions in the same directory share one sync.</summary>
     public Task DeleteAsync(BlobId id)
     {

@@ -113,6 +113,9 @@ public sealed class LocalObjectStorage : IObjectStorage
         return OpenStreamAsync(blob, offset, length, UncachedReads.AreRequired);
     }
 
+    /// <inheritdoc cref="BlobDirectories.CreateAll"/>
+    internal void CreateDirectories() => _directories.CreateAll();
+
     /// <summary>Opens a range on the calling thread, or returns null if the blob does not exist.</summary>
     /// <param name="isUncached">The caller's <see cref="UncachedReads.AreRequired"/>.</param>
     internal BlobReadStream? Open(StoredBlob blob, long offset, long length, bool isUncached)

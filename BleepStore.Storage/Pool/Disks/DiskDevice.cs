@@ -12,7 +12,7 @@ internal static class DiskDevice
 {
     private const string MountTable = MountEntry.TablePath;
 
-    private static readonly ConcurrentDictionary<string, bool> SolidState = new(StringComparer.Ordinal);
+    private static readonly ConcurrentDictionary<string, bool?> Rotates = new(StringComparer.Ordinal);
 
     private static StringComparison PathComparison =>
         OperatingSystem.IsWindows() ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal;
@@ -46,7 +46,11 @@ internal static class DiskDevice
 
     /// <summary>Returns true if Linux reports that a device does not rotate. Many virtual disks claim that they do.</summary>
     /// <param name="device">The result of <see cref="Of"/>.</param>
-    public static bool IsSolidState(string device) => SolidState.GetOrAdd(device, ReadIsSolidState);
+    public static bool IsSolidState(string device) => Rotates.GetOrAdd(device, ReadRotates) == false;
+
+    /// <summary>Returns true if Linux reports that a device rotates.</summary>
+    /// <param name="device">The result of <see cref="Of"/>.</param>
+    public static bool IsHardDisk(string device) => Rotates.GetOrAdd(device, ReadRotates) == true;
 
     /// <summary>Returns the device number of the innermost mount that contains a path.</summary>
     public static string? Find(IEnumerable<string> mountTable, string path) =>
@@ -82,16 +86,16 @@ internal static class DiskDevice
             )
         );
 
-    private static bool ReadIsSolidState(string device)
+    private static bool? ReadRotates(string device)
     {
         try
         {
             var path = $"/sys/dev/block/{device}/queue/rotational";
-            return OperatingSystem.IsLinux() && File.Exists(path) && File.ReadAllText(path).Trim() == "0";
+            return OperatingSystem.IsLinux() && File.Exists(path) ? File.ReadAllText(path).Trim() != "0" : null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return false;
+            return null;
         }
     }
 

@@ -181,7 +181,12 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
             else if (!root.IsReadOnly)
             {
                 _claimed[id] = true;
+                var isNew = root.StoreId is null;
                 root.Claim(settings.StoreId, Boot);
+                if (isNew && session.IsOwnHardDisk)
+                {
+                    session.Storage.CreateDirectories();
+                }
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

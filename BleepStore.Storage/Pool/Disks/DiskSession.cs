@@ -72,6 +72,10 @@ internal sealed class DiskSession
 
     public MountPoint? Mount { get; private init; }
 
+    /// <summary>True if the directory is on a hard disk with room for many files, other than that of the root file system.</summary>
+    public bool IsOwnHardDisk =>
+        Mount is { Path: not "/" } && AvailableBytes >= 1L << 30 && DiskDevice.IsHardDisk(Device);
+
     public long TotalBytes { get; private set; }
 
     /// <summary>The space that shards may still use. A file system that has run out of inodes or quota has none, whatever it reports.</summary>

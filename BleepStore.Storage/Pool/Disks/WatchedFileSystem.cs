@@ -64,12 +64,18 @@ internal sealed class WatchedFileSystem(IFileSystem inner, DiskHealth health, st
         return new WatchedDirectory(inner.OpenDirectory(path), health);
     }
 
-    // If the disk is unmounted, this is the only call that could write to the empty mount point. Creating a file would fail, because files
+    // If the disk is unmounted, only the calls that create directories could write to the empty mount point. Creating a file would fail, because files
     // are created in subdirectories, which would be missing.
     public bool CreateDirectory(string path)
     {
         RequireMounted();
         return Change(health, () => inner.CreateDirectory(path));
+    }
+
+    public void CreateDirectories(string parent, IEnumerable<string> names)
+    {
+        RequireMounted();
+        Change(health, () => inner.CreateDirectories(parent, names));
     }
 
     public void Rename(string from, string to) => Change(health, () => inner.Rename(from, to));
