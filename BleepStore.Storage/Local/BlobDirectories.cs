@@ -69,6 +69,9 @@ internal sealed class BlobDirectories : IDisposable
         return deletion.Task;
     }
 
+    /// <summary>Returns all indexes in the order of the directories' inodes, which is about their order on the disk. Blocks the calling thread.</summary>
+    public int[] OrderByPlace() => [.. Enumerable.Range(0, Count).OrderBy(FindInode)];
+
     public IEnumerable<StoredBlob> List(int index)
     {
         if (!Volatile.Read(ref _present[index]))
@@ -115,6 +118,9 @@ internal sealed class BlobDirectories : IDisposable
             directory?.Dispose();
         }
     }
+
+    private ulong? FindInode(int index) =>
+        Volatile.Read(ref _present[index]) ? _root.FileSystem.Identify(_paths[index])?.Inode : null;
 
     private IStorageDirectory Open(int index)
     {

@@ -27,7 +27,6 @@ public sealed class LocalObjectStorage : IObjectStorage
     private readonly StorageRoot _root;
     private readonly IFileSystem _fileSystem;
     private readonly ICrashPoints _crashPoints;
-    private readonly BlobDirectories _directories;
     private readonly SyncThreads _syncThreads;
 
     // Separate threads keep the clients' writes from queuing behind a rebuild.
@@ -52,7 +51,7 @@ public sealed class LocalObjectStorage : IObjectStorage
         _fileSystem = root.FileSystem;
         _crashPoints = crashPoints ?? NoCrashPoints.Instance;
         _syncThreads = new SyncThreads(maximumSyncThreads);
-        _directories = new BlobDirectories(root, _syncThreads, _crashPoints);
+        Directories = new BlobDirectories(root, _syncThreads, _crashPoints);
         Packs = new PackStore(root, packs ?? PackOptions.Off, _syncThreads, _crashPoints, time ?? TimeProvider.System);
     }
 
@@ -60,7 +59,9 @@ public sealed class LocalObjectStorage : IObjectStorage
 
     internal RecentWrites RecentWrites { get; init; } = RecentWrites.Shared;
 
-    internal SharedFiles Shared => _directories.Shared;
+    internal BlobDirectories Directories { get; }
+
+    internal SharedFiles Shared => Directories.Shared;
 
     /// <inheritdoc/>
     public string Name => BackendName;
@@ -112,9 +113,6 @@ public sealed class LocalObjectStorage : IObjectStorage
         cancellationToken.ThrowIfCancellationRequested();
         return OpenStreamAsync(blob, offset, length, UncachedReads.AreRequired);
     }
-
-    /// <inheritdoc cref="BlobDirectories.CreateAll"/>
-    internal void CreateDirectories() => _directories.CreateAll();
 
     /// <summary>Opens a range on the calling thread, or returns null if the blob does not exist.</summary>
     /// <param name="isUncached">The caller's <see cref="UncachedReads.AreRequired"/>.</param>
@@ -192,7 +190,7 @@ public sealed class LocalObjectStorage : IObjectStorage
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or OperationCanceledException)
         {
             // The caller's own read of the source reports the error under the source's id.
-            await _directories.DeleteAsync(id);
+            await Directories.DeleteAsync(id);
             cancellationToken.ThrowIfCancellationRequested();
             return null;
         }
@@ -206,7 +204,7 @@ public sealed class LocalObjectStorage : IObjectStorage
         _syncThreads.RunAsync(
             static job =>
             {
-                job.Storage._directories.OpenFor(job.Id).Sync();
+                job.Storage.Directories.OpenFor(job.Id).Sync();
                 job.Storage._crashPoints.Hit(BlobCrashPoints.DirectorySynced);
             },
             (Storage: this, Id: id)
@@ -216,14 +214,14 @@ public sealed class LocalObjectStorage : IObjectStorage
     public ValueTask DeleteAsync(StoredBlob blob, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        return new ValueTask(blob.Locator.Length > 0 ? Packs.DeleteAsync(blob) : _directories.DeleteAsync(blob.Id));
+        return new ValueTask(blob.Locator.Length > 0 ? Packs.DeleteAsync(blob) : Directories.DeleteAsync(blob.Id));
     }
 
     /// <summary>Returns the data length of a blob stored as a separate file, or null if there is no such file.</summary>
     public ValueTask<long?> FindLengthAsync(BlobId id, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        using var file = _fileSystem.OpenFile(_directories.PathOf(id), writable: false);
+        using var file = _fileSystem.OpenFile(Directories.PathOf(id), writable: false);
         return ValueTask.FromResult<long?>(file is null ? null : BlobLayout.LengthOf(file.Length));
     }
 
@@ -233,7 +231,7 @@ public sealed class LocalObjectStorage : IObjectStorage
         for (int directory = 0; directory <= byte.MaxValue; directory++)
         {
             await Task.Yield();
-            foreach (var blob in _directories.List(directory))
+            foreach (var blob in Directories.List(directory))
             {
                 cancellationToken.ThrowIfCancellationRequested();
                 yield return blob;
@@ -283,7 +281,7 @@ public sealed class LocalObjectStorage : IObjectStorage
         await Packs.DisposeAsync();
         _syncThreads.Dispose();
         _replacementThreads.Dispose();
-        _directories.Dispose();
+        Directories.Dispose();
         _root.Dispose();
     }
 
@@ -321,7 +319,7 @@ public sealed class LocalObjectStorage : IObjectStorage
     }
 
     private BlobReadStream? OpenFile(StoredBlob blob, long offset, long length) =>
-        _fileSystem.OpenFile(_directories.PathOf(blob.Id), writable: false) is { } file
+        _fileSystem.OpenFile(Directories.PathOf(blob.Id), writable: false) is { } file
             ? BlobReadStream.Open(file, blob.Id, blob.Length, offset, length)
             : null;
 
@@ -373,7 +371,7 @@ public sealed class LocalObjectStorage : IObjectStorage
 
     private void Forget(BlobId id)
     {
-        using var file = _fileSystem.OpenFile(_directories.PathOf(id), writable: false);
+        using var file = _fileSystem.OpenFile(Directories.PathOf(id), writable: false);
         file?.Forget();
     }
 
@@ -404,7 +402,7 @@ public sealed class LocalObjectStorage : IObjectStorage
     {
         public void Run()
         {
-            var directory = Storage._directories.OpenFor(Id);
+            var directory = Storage.Directories.OpenFor(Id);
             if (MayReplace)
             {
                 // The metadata may refer to the old file, so the new one must be durable before it takes the name.
@@ -417,7 +415,7 @@ public sealed class LocalObjectStorage : IObjectStorage
             {
                 // A journaling file system then commits the name with the file, and the directory's sync has nothing left to commit.
                 CancellationToken.ThrowIfCancellationRequested();
-                Storage._fileSystem.Rename(Temporary, Storage._directories.PathOf(Id));
+                Storage._fileSystem.Rename(Temporary, Storage.Directories.PathOf(Id));
                 Storage._crashPoints.Hit(BlobCrashPoints.Renamed);
                 Sync();
             }

@@ -20,8 +20,9 @@ internal static class DiskListing
     )
     {
         var session = getSession();
-        var groups = Enumerable.Range(0, BlobDirectories.Count).Chunk(withLengths ? 1 : ConcurrentDirectories);
-        foreach (var group in groups)
+        int[] order = [];
+        await session.RunAsync(() => order = session.Storage.Directories.OrderByPlace(), cancellationToken);
+        foreach (var group in order.Chunk(withLengths ? 1 : ConcurrentDirectories))
         {
             var directories = await Task.WhenAll(
                 group.Select(directory => ReadAsync(session, () => ListFiles(directory), cancellationToken))

@@ -185,7 +185,7 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
                 root.Claim(settings.StoreId, Boot);
                 if (isNew && session.IsOwnHardDisk)
                 {
-                    session.Storage.CreateDirectories();
+                    session.Storage.Directories.CreateAll();
                 }
             }
         }

@@ -10,7 +10,7 @@ public sealed class BlobDirectoryTests
         await using var store = new LocalStore();
         var before = await store.WriteAsync(400_000);
 
-        store.Storage.CreateDirectories();
+        store.Storage.Directories.CreateAll();
         var after = await store.WriteAsync(400_000);
         await store.RestartAsync();
 
