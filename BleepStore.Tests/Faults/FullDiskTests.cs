@@ -24,7 +24,9 @@ public sealed class FullDiskTests(ITestOutputHelper output)
         output.WriteLine($"{bed.Keys.Count} objects stored, {disk.FreeBytes:N0} bytes free");
         if (minFreeMiB > 0)
         {
-            disk.FreeBytes.ShouldBeInRange((minFreeMiB - 1) * (long)MiB, (minFreeMiB + 1) * (long)MiB);
+            // One of the last commits may have extended the WAL with zeros.
+            var least = ((minFreeMiB - 1) * (long)MiB) - ChecksumVfs.ZerosAheadBytes;
+            disk.FreeBytes.ShouldBeInRange(least, (minFreeMiB + 1) * (long)MiB);
         }
 
         FaultFixture.ShouldBeError(
