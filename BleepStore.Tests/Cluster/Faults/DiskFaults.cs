@@ -50,7 +50,7 @@ internal sealed class DiskFaults(Random random)
     {
         try
         {
-            var length = new FileInfo(path).Length;
+            var length = MeasureContent(path);
             if (length > 0)
             {
                 BitFlips.At(path, choices.NextInt64(length), choices.Next(8));
@@ -63,5 +63,14 @@ internal sealed class DiskFaults(Random random)
             // The server has deleted or replaced the file.
             return false;
         }
+    }
+
+    // An open pack or a WAL may end with zeros that were written ahead, where a flip would damage nothing.
+    private static long MeasureContent(string path)
+    {
+        using var file = File.OpenHandle(path, share: FileShare.ReadWrite | FileShare.Delete);
+        var content = new byte[RandomAccess.GetLength(file)];
+        var read = RandomAccess.Read(file, content, 0);
+        return content.AsSpan(0, read).LastIndexOfAnyExcept((byte)0) + 1;
     }
 }
