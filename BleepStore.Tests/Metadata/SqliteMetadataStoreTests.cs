@@ -273,7 +273,9 @@ public sealed class SqliteMetadataStoreTests
         }
 
         new FileInfo(bed.File("metadata.db")).Length.ShouldBeGreaterThan(2 * SoftLimit);
-        new FileInfo(bed.File("metadata.db-wal")).Length.ShouldBeLessThan((8 * SoftLimit) + ChecksumVfs.ZerosAheadBytes);
+        new FileInfo(bed.File("metadata.db-wal")).Length.ShouldBeLessThan(
+            (8 * SoftLimit) + ChecksumVfs.ZerosAheadBytes
+        );
     }
 
     [Fact]
