@@ -101,7 +101,7 @@ internal sealed partial class IntegrityChecks : IHealthCondition
     /// Returns a problem if corrupt or missing object data has been found. The problem clears after a complete scrub finds no such data.
     /// </summary>
     public IEnumerable<StatusFinding> ListFindings() =>
-        Errors > Interlocked.Read(ref _clearedErrors)
+        Errors > Interlocked.Read(ref _clearedErrors) || Progress.HasErrors
             ? [StatusKinds.ObjectDataCorrupt.Create("Object data is corrupt or missing.")]
             : [];
 
@@ -197,6 +197,7 @@ internal sealed partial class IntegrityChecks : IHealthCondition
                 cancellationToken
             );
             Progress.Complete();
+            Progress.ClearErrorsIfClean();
             Interlocked.Exchange(ref _clearedErrors, _errorsAtScrubStart);
             await ConfirmTiersAsync(owned, run, cancellationToken);
         }
@@ -244,6 +245,10 @@ internal sealed partial class IntegrityChecks : IHealthCondition
         if (finding is { IsDataError: true, IsRepaired: false })
         {
             _corruption.Add(source, finding.Blob);
+            if (source == CorruptionSource.Scrub)
+            {
+                Progress.RecordError();
+            }
         }
 
         if (finding.IsCorruption)

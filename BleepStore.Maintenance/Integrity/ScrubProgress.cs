@@ -6,7 +6,7 @@ using BleepStore.Storage;
 namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>The position of the current scrub (a verification of all object data) and the time of the last complete one.</summary>
-/// <remarks>Write errors are ignored. Losing the file only causes data to be verified again.</remarks>
+/// <remarks>Write errors are ignored. Losing the file causes all data to be verified again.</remarks>
 internal sealed partial class ScrubProgress
 {
     private static readonly TimeSpan SaveInterval = TimeSpan.FromSeconds(1);
@@ -48,12 +48,28 @@ internal sealed partial class ScrubProgress
     /// <summary>True if the unfinished scrub neither failed nor was stopped by an operator.</summary>
     public bool IsInterrupted => IsUnfinished && _state.IsRunning;
 
+    /// <summary>True if a scrub has found corrupt or missing data, and no complete scrub has been clean since.</summary>
+    public bool HasErrors => _state.HasErrors;
+
     public void Advance(UInt128 blob) => Update(_state with { After = new BlobId(blob).ToString(), IsRunning = true });
 
     public void AdvanceInline(InlinePosition position) => Update(_state with { Inline = position, IsRunning = true });
 
+    /// <summary>Sets <see cref="HasErrors"/>. The scrub will not read that data again when it resumes.</summary>
+    public void RecordError()
+    {
+        if (!_state.IsPassFaulty)
+        {
+            _state = _state with { HasErrors = true, IsPassFaulty = true };
+            Save();
+        }
+    }
+
+    /// <summary>Clears <see cref="HasErrors"/>, unless the scrub that has just completed found an error, even before a restart.</summary>
+    public void ClearErrorsIfClean() => _state = _state with { HasErrors = _state.IsPassFaulty };
+
     /// <summary>Forgets the position.</summary>
-    public void Reset() => _state = _state with { After = null, Inline = null };
+    public void Reset() => _state = _state with { After = null, Inline = null, IsPassFaulty = false };
 
     /// <summary>Keeps the position, but clears <see cref="IsInterrupted"/>.</summary>
     public void Stop() => _state = _state with { IsRunning = false };
@@ -107,7 +123,9 @@ internal sealed partial class ScrubProgress
         DateTimeOffset? CompletedAt,
         string? After,
         InlinePosition? Inline = null,
-        bool IsRunning = false
+        bool IsRunning = false,
+        bool HasErrors = false,
+        bool IsPassFaulty = false
     );
 
     [JsonSerializable(typeof(State))]

@@ -114,6 +114,32 @@ public sealed class DefaultScrubTests : IDisposable
     }
 
     [Fact]
+    [Slow]
+    public async Task Damage_that_a_scrub_has_passed_is_reported_until_a_complete_scrub_is_clean()
+    {
+        await using (var first = await StartAsync("0"))
+        {
+            await IntegrityFixture.PutAsync(first.Client, "lost");
+            File.Delete(_bed.BlobFiles().ShouldHaveSingleItem());
+            await BeginSlowScrubAsync(first, isInline: false);
+            await first.StopAsync(Token);
+        }
+
+        await using var server = await StartAsync("0");
+        var checks = server.Services.GetRequiredService<IntegrityChecks>();
+        await checks.Scrub.Completion;
+
+        checks.LastScrubbed.ShouldNotBeNull();
+        checks.ListFindings().ShouldHaveSingleItem();
+
+        await IntegrityFixture.PutAsync(server.Client, "lost");
+        checks.TryStartScrub(bytesPerSecond: 0, withChecksums: false, fromStart: true).ShouldNotBeNull();
+        await checks.Scrub.Completion;
+
+        checks.ListFindings().ShouldBeEmpty();
+    }
+
+    [Fact]
     public async Task A_scrub_asks_whether_clients_are_active()
     {
         await using (var first = await StartAsync("0"))
