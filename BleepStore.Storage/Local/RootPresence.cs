@@ -13,6 +13,7 @@ internal sealed class RootPresence
     private readonly bool _hadLockFile;
     private readonly (ulong Device, ulong Inode)? _lockFile;
     private readonly string? _devicePath;
+    private readonly string? _ext4OptionsPath;
 
     /// <summary>Records the identity of a root that the caller has locked.</summary>
     public RootPresence(string root)
@@ -22,6 +23,7 @@ internal sealed class RootPresence
         _hadLockFile = File.Exists(_lockPath);
         _lockFile = LinuxCalls.Identify(_lockPath);
         _devicePath = _lockFile is { } file ? FindDevicePath(file.Device) : null;
+        _ext4OptionsPath = _devicePath is null ? null : FindExt4OptionsPath(_devicePath);
     }
 
     /// <summary>False if the directory was unmounted, emptied or exchanged for a copy.</summary>
@@ -34,7 +36,33 @@ internal sealed class RootPresence
     /// <summary>True if Linux reports that the file system is read-only, or that this user may not write to the root.</summary>
     public bool DeniesWrites =>
         OperatingSystem.IsLinux()
-        && LinuxCalls.FindAccessError(_root) is LinuxCalls.ReadOnlyFileSystem or LinuxCalls.AccessDenied;
+        && (
+            LinuxCalls.FindAccessError(_root) is LinuxCalls.ReadOnlyFileSystem or LinuxCalls.AccessDenied
+            || HasStoppedWrites(_ext4OptionsPath)
+        );
+
+    /// <summary>Returns true if ext4 rejects writes after an error. Recent kernels leave such a mount marked as writable.</summary>
+    /// <param name="optionsPath">The kernel's list of the file system's options, or null for another file system.</param>
+    public static bool HasStoppedWrites(string? optionsPath)
+    {
+        try
+        {
+            return optionsPath is not null
+                && File.ReadLines(optionsPath).Any(static option => option is "emergency_ro" or "shutdown");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The other checks report an unmounted disk.
+            return false;
+        }
+    }
+
+    private static string? FindExt4OptionsPath(string devicePath)
+    {
+        var name = Path.GetFileName(new DirectoryInfo(devicePath).LinkTarget);
+        var path = $"/proc/fs/ext4/{name}/options";
+        return File.Exists(path) ? path : null;
+    }
 
     // Btrfs, ZFS, FUSE and network file systems have device numbers that name no block device.
     private static string? FindDevicePath(ulong device)

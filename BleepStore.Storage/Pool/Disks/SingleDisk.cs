@@ -40,12 +40,21 @@ internal sealed class SingleDisk(LocalObjectStorage storage, StorageRoot root, D
         CancellationToken cancellationToken
     ) => storage.WriteAsync(address, content, length, cancellationToken);
 
-    public ValueTask<Stream?> OpenAsync(
+    public async ValueTask<Stream?> OpenAsync(
         StoredBlob blob,
         long offset,
         long length,
         CancellationToken cancellationToken
-    ) => storage.OpenAsync(blob, offset, length, cancellationToken);
+    )
+    {
+        var content = await storage.OpenAsync(blob, offset, length, cancellationToken);
+        if (content is null)
+        {
+            await root.Calls.RunAsync(RequirePresent);
+        }
+
+        return content;
+    }
 
     public ValueTask<StoredBlob> CopyAsync(
         StoredBlob source,

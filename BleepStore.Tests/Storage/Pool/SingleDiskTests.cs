@@ -130,6 +130,29 @@ public sealed class SingleDiskTests : IAsyncDisposable
         (await FindProblemAsync()).ShouldBeNull();
     }
 
+    [Fact]
+    public async Task A_blob_counts_as_missing_only_while_its_disk_is_mounted()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows cannot move a directory with open files.");
+        var absent = new StoredBlob(_ids.Next(), LocalObjectStorage.BackendName, Locator: "", Length, Length);
+        (await _disk.OpenAsync(absent, 0, Length, Token)).ShouldBeNull();
+
+        Directory.Move(Root, Root + ".away");
+
+        await Should.ThrowAsync<StorageUnavailableException>(() => _disk.OpenAsync(absent, 0, Length, Token).AsTask());
+    }
+
+    [Theory]
+    [InlineData("rw\nerrors=remount-ro\n", false)]
+    [InlineData("rw\nerrors=remount-ro\nemergency_ro\n", true)]
+    [InlineData("rw\nshutdown\n", true)]
+    public void The_options_of_ext4_show_that_it_has_stopped_writes(string options, bool hasStopped)
+    {
+        File.WriteAllText(_directory.Join("options"), options);
+
+        RootPresence.HasStoppedWrites(_directory.Join("options")).ShouldBe(hasStopped);
+    }
+
     private Task<StoredBlob> WriteAsync() =>
         _disk.WriteAsync(new BlobAddress("b", "k", _ids.Next()), new TestSource(Length), Length, Token).AsTask();
 
