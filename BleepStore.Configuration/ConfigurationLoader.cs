@@ -17,7 +17,7 @@ internal static class ConfigurationLoader
     public const string DefaultFile = "bleepstore.yaml";
 
     /// <summary>Loads and validates the options from all sources.</summary>
-    /// <param name="file">The configuration file, or null for <see cref="DefaultFile"/>.</param>
+    /// <param name="file">The configuration file, or null for <see cref="FindNamedFile"/> or else <see cref="DefaultFile"/>.</param>
     /// <param name="environment">Environment variables by name.</param>
     /// <param name="flags">Command-line overrides, keyed by setting path, such as <c>server:port</c>.</param>
     /// <exception cref="ConfigurationException">The configuration is invalid.</exception>
@@ -41,6 +41,10 @@ internal static class ConfigurationLoader
         using var disposable = configuration as IDisposable;
         return Read(new SettingReader(configuration), new Dictionary<string, string>());
     }
+
+    /// <summary>Returns the configuration file that the environment names, or null.</summary>
+    public static string? FindNamedFile(IReadOnlyDictionary<string, string> environment) =>
+        environment.GetValueOrDefault(EnvironmentSettings.ConfigurationFileVariable) is [_, ..] file ? file : null;
 
     /// <summary>Returns the errors that a file has on any server, whether or not the rest is valid: unknown keys and invalid policies.</summary>
     public static List<string> FindFileErrors(
@@ -134,9 +138,11 @@ internal static class ConfigurationLoader
         IReadOnlyDictionary<string, SourcedValue> flags
     )
     {
+        var origin = file is null ? EnvironmentSettings.ConfigurationFileVariable : "--config";
+        file ??= FindNamedFile(environment);
         if (file is not null && !File.Exists(file))
         {
-            throw new ConfigurationException($"--config = {file}: no such file.");
+            throw new ConfigurationException($"{origin} = {file}: no such file.");
         }
 
         using var configuration = new ConfigurationManager();

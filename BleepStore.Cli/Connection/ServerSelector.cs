@@ -7,7 +7,7 @@ using BleepStore.Configuration.Sources;
 namespace BleepStore.Cli.Connection;
 
 /// <summary>Decides which runtime files belong to the server that a command's options and working directory refer to.</summary>
-/// <param name="file">The value of <c>--config</c>, or null.</param>
+/// <param name="file">The value of <c>--config</c> or <c>BLEEPSTORE_CONFIG</c>, or null.</param>
 /// <param name="configured">The configuration, or null if it cannot be loaded.</param>
 internal sealed class ServerSelector(
     string? file,

@@ -69,7 +69,8 @@ internal sealed class ServerTarget
 
         try
         {
-            var selector = new ServerSelector(file, flags, environment, configured);
+            var named = file ?? ConfigurationLoader.FindNamedFile(environment);
+            var selector = new ServerSelector(named, flags, environment, configured);
             var local = await LocalServer.FindAsync(selector, environment, cancellationToken);
             return local is null && error is not null
                 ? throw Explain(error, reads)

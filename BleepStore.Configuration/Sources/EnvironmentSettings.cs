@@ -11,6 +11,9 @@ internal static class EnvironmentSettings
     /// <summary>Overrides the directory of the runtime file. It is not a setting, because commands need it when the configuration is invalid.</summary>
     public const string RuntimeDirectoryVariable = "BLEEPSTORE_RUNTIME_DIR";
 
+    /// <summary>Names the configuration file unless <c>--config</c> does.</summary>
+    public const string ConfigurationFileVariable = "BLEEPSTORE_CONFIG";
+
     private static readonly string[] PortVariables = ["ASPNETCORE_HTTP_PORTS", "HTTP_PORTS"];
 
     /// <summary>Returns every non-empty <c>BLEEPSTORE__</c> variable, keyed by setting path, such as <c>server:port</c>.</summary>

@@ -15,6 +15,7 @@ internal static partial class UnknownVariables
         EncryptionOptions.RootKeyVariable,
         DataDirectory.CheckoutVariable,
         EnvironmentSettings.RuntimeDirectoryVariable,
+        EnvironmentSettings.ConfigurationFileVariable,
         "BLEEPSTORE_LONG",
         "BLEEPSTORE_OTHER_RELEASE",
         "BLEEPSTORE_KILLS",
