@@ -107,6 +107,37 @@ internal static class FileOwners
         );
     }
 
+    /// <summary>Checks that a server may write to its directories. A pool starts as long as one of its disks is writable.</summary>
+    /// <exception cref="CommandException">The permissions of a directory, such as those of a new volume, exclude this user.</exception>
+    public static async Task RequireForServerAsync(BleepStoreOptions options, CancellationToken cancellationToken)
+    {
+        if (!OperatingSystem.IsLinux() || IsRoot || options.Server.IsReadOnly)
+        {
+            return;
+        }
+
+        var disks = options.Storage.Disks;
+        string?[] directories =
+        [
+            options.Cluster?.Directory ?? options.Metadata.Directory,
+            disks.All(IsUnwritable) ? disks.FirstOrDefault() : null,
+        ];
+        if (directories.OfType<string>().FirstOrDefault(IsUnwritable) is not { } directory)
+        {
+            return;
+        }
+
+        var (path, owner) = FindExisting(directory);
+        var user = LinuxCalls.GetUser().ToString(CultureInfo.InvariantCulture);
+        throw await FindDeniedAsync(options, cancellationToken)
+            ?? new CommandException(
+                ExitCodes.StoreUnavailable,
+                $"The store cannot be opened. Permission denied: {path} belongs to the user {NameOf(owner)}, and this process cannot write to it. "
+                    + $"Give the store's volume or directories, including {directory}, the owner {user} with chown -R, and let that owner write. "
+                    + "In Kubernetes, do that on the volume if its driver ignores fsGroup."
+            );
+    }
+
     /// <summary>Throws if a path exists, but this user may not change it. Does not open the path.</summary>
     public static void RequireWritable(string path)
     {
@@ -117,6 +148,9 @@ internal static class FileOwners
             );
         }
     }
+
+    private static bool IsUnwritable(string directory) =>
+        LinuxCalls.FindAccessError(FindExisting(directory).Path) == LinuxCalls.AccessDenied;
 
     private static bool IsDenied(string path)
     {

@@ -50,6 +50,7 @@ internal static class StoreOpener
     {
         StoreRequirements.Check(options);
         MinioDataDirectory.Reject(options);
+        await FileOwners.RequireForServerAsync(options, cancellationToken);
         try
         {
             return options.Server.IsReadOnly

@@ -127,6 +127,37 @@ public sealed class UnreadableDiskTests
     }
 
     [Fact]
+    public async Task A_new_volume_that_the_server_may_not_write_names_the_owner_that_it_needs()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "The server checks permissions only on Linux.");
+        TestRequirement.Program("setpriv", "util-linux");
+        using var home = new TemporaryDirectory();
+        await RunAsync("chmod", "777", home.Path);
+        var volume = home.Join("volume");
+        await RunAsync("mkdir", "-m", "555", volume);
+        var server = await FindUsableServerAsync(home.Join("server"));
+        string[] serve = [.. Unprivileged, server, "serve", "--data", volume];
+        var command = new ToolCommand(serve[0], serve[1..])
+        {
+            WorkingDirectory = home.Path,
+            Environment = new Dictionary<string, string>
+            {
+                ["HOME"] = home.Path,
+                ["DOTNET_ROOT"] = Environment.GetEnvironmentVariable("DOTNET_ROOT") ?? "",
+                ["BLEEPSTORE__SERVER__PORT"] = "0",
+                ["BLEEPSTORE__SERVER__ADMIN_PORT"] = "0",
+            },
+            Timeout = TestTimeout.Limit,
+        };
+
+        var result = await ToolProcess.RunAsync(command, Token);
+
+        result.ExitCode.ShouldBe(ExitCodes.StoreUnavailable, result.Describe());
+        var user = Environment.IsPrivilegedProcess ? 61234 : LinuxCalls.GetUser();
+        result.StandardError.ShouldContain(string.Create(CultureInfo.InvariantCulture, $"{volume}, the owner {user}"));
+    }
+
+    [Fact]
     public async Task An_unreadable_space_reserve_does_not_fail_the_start()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "The server opens the reserve only on Linux.");
