@@ -80,7 +80,7 @@ internal sealed class ClusterNode : IAsyncDisposable
     /// <inheritdoc cref="ICoordinator.CanRejoin"/>
     public bool CanRejoin => _coordinator.CanRejoin;
 
-    private MemberChanges Changes => new(_settings.Self, _coordinator, Pool);
+    private MemberChanges Changes => new(_settings.Self, _coordinator, Pool, Health);
 
     /// <summary>Starts the node. It joins a Raft cluster now, and a database cluster once the metadata is open.</summary>
     /// <param name="hasBlobs">True if the node's storage directories already belong to a store.</param>

@@ -14,6 +14,7 @@ internal static class ClusterRegistration
     {
         services.AddSingleton(node);
         services.AddHostedService<NodeHealthReporter>();
+        services.AddHostedService<NodeDeparture>();
         services.AddSingleton<ClusterMonitor>();
         services.AddHostedService(provider => provider.GetRequiredService<ClusterMonitor>());
         services.AddSingleton<IGaugeSet, ClusterGauges>();

@@ -124,6 +124,12 @@ internal sealed class RequestDispatcher(
             return;
         }
 
+        // A load balancer that stops choosing this server leaves the open connections in place.
+        if (listener.Kind == ListenerKind.S3 && drain.TryShed())
+        {
+            CloseAfterResponse(context);
+        }
+
         reads.Apply(context);
         restartWarnings.Watch(context, isAdmin);
         try
@@ -160,6 +166,11 @@ internal sealed class RequestDispatcher(
     {
         context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
         context.Response.Headers.RetryAfter = "1";
+        CloseAfterResponse(context);
+    }
+
+    private static void CloseAfterResponse(HttpContext context)
+    {
         if (context.Features.Get<IHttpRequestFeature>()?.Protocol is "HTTP/1.1" or "HTTP/1.0")
         {
             context.Response.Headers.Connection = "close";

@@ -61,9 +61,7 @@ internal static class ServerRegistration
         services.AddWebConsole(LibrarySettings.ForConsole(options));
         services.AddFindings(store);
         services.AddAdmin(hasMetrics: options.Observability.Metrics);
-        services.AddObservability(LibrarySettings.ForObservability(options), provider =>
-            () => provider.GetRequiredService<DrainState>().IsReady
-        );
+        services.AddObservability(LibrarySettings.ForObservability(options), provider => () => IsReady(provider));
         services.AddSingleton<ICertificateInventory, CertificateInventory>();
         AddWatch<CertificateExpiry>(services, CertificateExpiry.CheckName);
         AddWatch<MetadataDiskSpace>(services, MetadataDiskSpace.CheckName);
@@ -76,6 +74,9 @@ internal static class ServerRegistration
 
         environment.ConfigureServices?.Invoke(services);
     }
+
+    private static bool IsReady(IServiceProvider provider) =>
+        provider.GetRequiredService<DrainState>() is { IsReady: true, IsShedding: false };
 
     private static void AddWatch<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         IServiceCollection services,

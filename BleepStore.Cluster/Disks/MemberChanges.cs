@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using BleepStore.Cluster.Coordination;
+using BleepStore.Cluster.Peers;
 using BleepStore.Metadata.Shared;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Planning;
@@ -9,7 +10,12 @@ namespace BleepStore.Cluster.Disks;
 
 /// <summary>Adds and removes cluster members, after checking that the change is safe.</summary>
 /// <param name="pool">Null with a cloud storage backend.</param>
-internal sealed class MemberChanges(ClusterPeer self, ICoordinator coordinator, PoolObjectStorage? pool)
+internal sealed class MemberChanges(
+    ClusterPeer self,
+    ICoordinator coordinator,
+    PoolObjectStorage? pool,
+    HealthExchange health
+)
 {
     // The disks of a node that has just stopped count as online for two to three seconds.
     private const int OfflinePolls = 10;
@@ -65,6 +71,12 @@ internal sealed class MemberChanges(ClusterPeer self, ICoordinator coordinator, 
             {
                 return new ClusterRemoval("copying", incomplete);
             }
+        }
+
+        // Reads on the other nodes ignore the commits of a removed node, so its clients must leave while it is still a member.
+        if (!hasFailed && leaving.HasStarted)
+        {
+            await health.AwaitDepartureAsync(leaving.Peer, cancellationToken);
         }
 
         await ChangeAsync(async () =>

@@ -15,6 +15,7 @@ internal sealed class HealthExchange(
 {
     // A node without a quorum responds only after its own health checks time out, so this timeout must be longer than theirs.
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan DepartureTimeout = TimeSpan.FromMinutes(5);
 
     private readonly Lock _lock = new();
     private readonly Dictionary<string, PeerClient> _clients = [];
@@ -66,6 +67,24 @@ internal sealed class HealthExchange(
     {
         using var client = new PeerClient(node, certificates, time, timeout);
         return await client.RunRestartCheckAsync(cancellationToken);
+    }
+
+    /// <summary>Lets a peer that removes this node wait until its clients have left.</summary>
+    public void PublishDeparture(Func<CancellationToken, Task> depart) =>
+        server.MapDeparture(context => depart(context.RequestAborted));
+
+    /// <summary>Asks a node that is about to be removed to send its clients elsewhere, and waits for that.</summary>
+    public async Task AwaitDepartureAsync(ClusterPeer node, CancellationToken cancellationToken)
+    {
+        using var client = new PeerClient(node, certificates, time, DepartureTimeout);
+        try
+        {
+            await client.AwaitDepartureAsync(cancellationToken);
+        }
+        catch (HttpRequestException)
+        {
+            // A node that does not respond must still be removable.
+        }
     }
 
     /// <summary>Lets peers watch this node's requests. The handler receives the argument of <see cref="PeerClient.OpenTraceAsync"/>.</summary>

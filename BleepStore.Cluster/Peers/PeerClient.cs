@@ -116,6 +116,13 @@ internal sealed class PeerClient : IDisposable
         return await body.ReadToEndAsync(cancellationToken);
     }
 
+    /// <summary>Waits until the peer's clients have moved to other nodes. A peer that is starting or runs release 0.4 responds at once.</summary>
+    public async Task AwaitDepartureAsync(CancellationToken cancellationToken)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Post, PeerProtocol.Departure);
+        using var response = await SendAsync(request, cancellationToken);
+    }
+
     /// <summary>Requests a stream of the peer's finished requests. The caller must check the status and limit the time of each read.</summary>
     /// <exception cref="HttpRequestException">The request failed.</exception>
     public async Task<HttpResponseMessage> OpenTraceAsync(string filter, CancellationToken cancellationToken)

@@ -25,6 +25,9 @@ internal static class PeerProtocol
     /// <summary>The endpoint that starts (POST), reports (GET) and stops (DELETE) the node's scrub. Release 0.4 responds with 503.</summary>
     public const string Scrub = "/scrub";
 
+    /// <summary>The endpoint (POST) that responds once the node's clients have moved to other nodes. Release 0.4 responds with 503.</summary>
+    public const string Departure = "/departure";
+
     /// <summary>The endpoint that returns a <see cref="DatabaseReport"/> for the node in the <c>from</c> parameter.</summary>
     public const string Database = "/database";
 

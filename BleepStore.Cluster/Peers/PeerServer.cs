@@ -26,6 +26,7 @@ internal sealed class PeerServer : IAsyncDisposable
     private volatile RequestDelegate _restartCheck = Respond(StatusCodes.Status503ServiceUnavailable);
     private volatile RequestDelegate _trace = Respond(StatusCodes.Status503ServiceUnavailable);
     private volatile RequestDelegate _scrub = Respond(StatusCodes.Status503ServiceUnavailable);
+    private volatile RequestDelegate _departure = Respond(StatusCodes.Status503ServiceUnavailable);
     private volatile RequestDelegate _position = Respond(StatusCodes.Status503ServiceUnavailable);
     private volatile RequestDelegate _database = Respond(StatusCodes.Status503ServiceUnavailable);
     private bool _isDisposed;
@@ -137,6 +138,9 @@ internal sealed class PeerServer : IAsyncDisposable
     /// <summary>Sets the handler that controls the scrub.</summary>
     public void MapScrub(RequestDelegate handler) => _scrub = handler;
 
+    /// <summary>Sets the handler that prepares this node for its removal.</summary>
+    public void MapDeparture(RequestDelegate handler) => _departure = handler;
+
     /// <summary>Sets the handler that streams finished requests.</summary>
     public void MapTrace(RequestDelegate handler) => _trace = handler;
 
@@ -182,6 +186,7 @@ internal sealed class PeerServer : IAsyncDisposable
             PeerProtocol.RestartCheck => _restartCheck(context),
             PeerProtocol.Trace => _trace(context),
             PeerProtocol.Scrub => _scrub(context),
+            PeerProtocol.Departure => _departure(context),
             PeerProtocol.Database => _database(context),
             PositionProtocol.Path => _position(context),
             { } path when path.StartsWith(DiskProtocol.Root, StringComparison.Ordinal) => _disks(context),

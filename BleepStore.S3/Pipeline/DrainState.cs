@@ -11,6 +11,8 @@ internal sealed class DrainState
     private volatile bool _isReady;
     private volatile bool _isDraining;
     private int _inFlight;
+    private int _shedders;
+    private long _shedRequests;
 
     /// <summary>True from the end of startup until shutdown begins.</summary>
     public bool IsReady => _isReady;
@@ -24,11 +26,38 @@ internal sealed class DrainState
     /// <summary>The number of requests in progress.</summary>
     public int InFlight => Volatile.Read(ref _inFlight);
 
+    /// <summary>True while clients should move to other servers. Requests are still served, but each response closes its connection.</summary>
+    public bool IsShedding => Volatile.Read(ref _shedders) > 0;
+
+    /// <summary>The number of requests that have arrived while <see cref="IsShedding"/>.</summary>
+    public long ShedRequests => Interlocked.Read(ref _shedRequests);
+
     /// <summary>Call once the store is open and the listeners are bound.</summary>
     public void MarkReady() => _isReady = true;
 
-    /// <summary>Makes the readiness probe fail. Requests are still accepted.</summary>
-    public void MarkNotReady() => _isReady = false;
+    /// <summary>Makes the readiness probe fail, and sheds the connections. Requests are still accepted.</summary>
+    public void MarkNotReady()
+    {
+        _isReady = false;
+        BeginShedding();
+    }
+
+    /// <summary>Sheds the connections until the matching call of <see cref="EndShedding"/>.</summary>
+    public void BeginShedding() => Interlocked.Increment(ref _shedders);
+
+    public void EndShedding() => Interlocked.Decrement(ref _shedders);
+
+    /// <summary>Returns true, and counts the request, if its connection must close after the response.</summary>
+    public bool TryShed()
+    {
+        if (!IsShedding)
+        {
+            return false;
+        }
+
+        Interlocked.Increment(ref _shedRequests);
+        return true;
+    }
 
     /// <summary>Starts rejecting new requests. The task completes when all in-flight requests have finished.</summary>
     public Task DrainAsync()

@@ -1,0 +1,45 @@
+using System.Net;
+using BleepStore.S3.Pipeline;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace BleepStore.Tests.Cluster.Database;
+
+/// <summary>A node sends its clients elsewhere before it is removed.</summary>
+public sealed class NodeDepartureTests
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task A_node_is_unready_and_closes_its_connections_but_stays_a_member_until_its_requests_end()
+    {
+        await using var cluster = await DatabaseCluster.CreateAsync(count: 3);
+        var first = cluster.Nodes[0];
+        var leaving = cluster.Nodes[2];
+        leaving.Settings["server.drain_delay"] = "1s";
+        leaving.Settings["server.shutdown_timeout"] = "4m";
+        await cluster.StartAsync();
+        await DatabaseCluster.WaitUntilHealthyAsync(first);
+        var drain = leaving.Server.Services.GetRequiredService<DrainState>();
+        var http = leaving.Server.CreateHttpClient();
+        drain.TryEnter().ShouldBeTrue();
+
+        var removal = first.RunSuccessfullyAsync("cluster", "remove", "n2");
+        try
+        {
+            await TestTimeout.UntilAsync(() => drain.IsShedding);
+            using var readiness = await http.GetAsync("/readyz", Token);
+            readiness.StatusCode.ShouldBe(HttpStatusCode.ServiceUnavailable);
+            using var anonymous = await http.GetAsync("/", Token);
+            anonymous.StatusCode.ShouldBe(HttpStatusCode.Forbidden);
+            anonymous.Headers.ConnectionClose.ShouldBe(true);
+            (await InProcessCluster.GetStatusAsync(first))["nodes"]!.AsArray().Count.ShouldBe(3);
+        }
+        finally
+        {
+            drain.Leave();
+        }
+
+        await removal;
+        (await cluster.WaitForExitAsync(leaving)).ShouldContain("was removed from the cluster");
+    }
+}
