@@ -30,7 +30,17 @@ public sealed record ClusterNodeHealth
     [JsonInclude]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     internal ServerReport? Report { get; init; }
+
+    /// <summary>Null unless the node's readiness paces rolling updates.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal RolloutState? Rollout { get; init; }
 }
+
+/// <summary>A node's part in a rolling update (ADR 73).</summary>
+/// <param name="Revision">Identifies the pod template that the node was started from.</param>
+/// <param name="IsHeld">True until the node first reports ready.</param>
+internal sealed record RolloutState(string Revision, bool IsHeld);
 
 /// <summary>
 /// The state of one node's shards. A blob is the data of an object or part. A shard is a full replica of a blob, or one piece of an

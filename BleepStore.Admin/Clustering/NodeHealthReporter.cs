@@ -17,7 +17,8 @@ internal sealed class NodeHealthReporter(
     IntegrityChecks integrity,
     DrainState drain,
     ServerFindings findings,
-    RestartMonitor? restart = null
+    RestartMonitor? restart = null,
+    RolloutHold? rollout = null
 ) : IHostedService
 {
     public Task StartAsync(CancellationToken cancellationToken)
@@ -58,6 +59,7 @@ internal sealed class NodeHealthReporter(
             FreeBytes = freeBytes,
             CanRejoin = node.CanRejoin,
             Report = findings.Summarize(report),
+            Rollout = rollout?.State,
             Replicas = replicas is null
                 ? null
                 : replicas.Describe() with

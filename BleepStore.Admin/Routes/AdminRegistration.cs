@@ -1,7 +1,9 @@
 using BleepStore.Admin.Accounts;
+using BleepStore.Admin.Clustering;
 using BleepStore.Admin.Local;
 using BleepStore.Admin.Observability;
 using BleepStore.Admin.Observability.Metrics;
+using BleepStore.Configuration.Sources;
 using BleepStore.Minio;
 using BleepStore.S3.Authentication.Identities;
 
@@ -74,6 +76,16 @@ internal static class AdminRegistration
         }
 
         return services;
+    }
+
+    /// <summary>Makes the readiness of a cluster node pace rolling updates, if its environment names a revision.</summary>
+    public static void AddRolloutGate(this IServiceCollection services, IReadOnlyDictionary<string, string> variables)
+    {
+        if (variables.GetValueOrDefault(EnvironmentSettings.RolloutRevisionVariable) is [_, ..] revision)
+        {
+            services.AddSingleton(new RolloutHold(revision));
+            services.AddHostedService<RolloutGate>();
+        }
     }
 
     private static FindingGauges CreateFindingGauges(IServiceProvider provider) =>

@@ -164,7 +164,7 @@ internal sealed class OverviewReader(
     {
         if (!isServing)
         {
-            return "unavailable";
+            return OverviewView.Unavailable;
         }
 
         return Array.Exists(findings, finding => finding.IsProblem) ? "degraded" : OverviewView.Healthy;

@@ -30,6 +30,7 @@ internal sealed record OverviewView(
 )
 {
     public const string Healthy = "healthy";
+    public const string Unavailable = "unavailable";
 
     /// <summary>Everything that needs attention on any server, worst first. Null from a server of version 0.4.0 or earlier.</summary>
     public StatusFinding[]? Findings { get; init; }

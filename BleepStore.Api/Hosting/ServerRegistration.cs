@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using BleepStore.Admin.Accounts;
+using BleepStore.Admin.Clustering;
 using BleepStore.Admin.Disks;
 using BleepStore.Admin.Live;
 using BleepStore.Admin.Observability;
@@ -67,6 +68,11 @@ internal static class ServerRegistration
         AddWatch<MetadataDiskSpace>(services, MetadataDiskSpace.CheckName);
         AddIdentities(services, options);
         AddHosting(services, options, environment);
+        if (store.Cluster is not null)
+        {
+            services.AddRolloutGate(environment.Variables);
+        }
+
         if (store.Conversion is not null)
         {
             ConversionHold.Register(services);
@@ -76,7 +82,8 @@ internal static class ServerRegistration
     }
 
     private static bool IsReady(IServiceProvider provider) =>
-        provider.GetRequiredService<DrainState>() is { IsReady: true, IsShedding: false };
+        provider.GetRequiredService<DrainState>() is { IsReady: true, IsShedding: false }
+        && provider.GetService<RolloutHold>() is not { State.IsHeld: true };
 
     private static void AddWatch<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         IServiceCollection services,

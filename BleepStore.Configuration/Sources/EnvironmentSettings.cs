@@ -14,6 +14,9 @@ internal static class EnvironmentSettings
     /// <summary>Names the configuration file unless <c>--config</c> does.</summary>
     public const string ConfigurationFileVariable = "BLEEPSTORE_CONFIG";
 
+    /// <summary>Identifies the pod template of a cluster node, and makes the node's readiness pace rolling updates (ADR 73).</summary>
+    public const string RolloutRevisionVariable = "BLEEPSTORE_ROLLOUT_REVISION";
+
     private static readonly string[] PortVariables = ["ASPNETCORE_HTTP_PORTS", "HTTP_PORTS"];
 
     /// <summary>Returns every non-empty <c>BLEEPSTORE__</c> variable, keyed by setting path, such as <c>server:port</c>.</summary>

@@ -16,6 +16,7 @@ internal static partial class UnknownVariables
         DataDirectory.CheckoutVariable,
         EnvironmentSettings.RuntimeDirectoryVariable,
         EnvironmentSettings.ConfigurationFileVariable,
+        EnvironmentSettings.RolloutRevisionVariable,
         "BLEEPSTORE_LONG",
         "BLEEPSTORE_OTHER_RELEASE",
         "BLEEPSTORE_KILLS",
