@@ -162,12 +162,30 @@ public sealed class HelmChartTests(KubernetesApi api) : IClassFixture<Kubernetes
     }
 
     [Fact]
+    public async Task A_changed_volume_is_rejected_before_anything_else_changes()
+    {
+        const string Larger = "{persistence: {size: 2Gi}, config: {server: {region: eu-west-1}}}";
+        var release = await api.CreateReleaseAsync("volumes");
+        await release.ApplyAsync("persistence: {size: 1.5Gi}");
+        await release.ApplyAsync("persistence: {size: 1.5Gi}");
+
+        await ShouldFailAsync(release.ApplyAsync(Larger), "Expand each claim data-bleepstore-N to 2Gi");
+        await ShouldFailAsync(release.ApplyAsync("persistence: {size: 1500M}"), "cannot shrink");
+        await ShouldFailAsync(release.ApplyAsync("persistence: {size: 1.5Gi, storageClass: fast}"), "storage class");
+        $"{(await release.GetAsync("configmaps"))["data"]}".ShouldNotContain("eu-west-1");
+
+        await release.SendAsync(HttpMethod.Delete, "statefulsets", "/bleepstore");
+        await release.ApplyAsync(Larger);
+        $"{(await release.GetAsync("statefulsets"))["spec"]!["volumeClaimTemplates"]}".ShouldContain("2Gi");
+    }
+
+    [Fact]
     public async Task A_cluster_forms_from_its_pod_names_and_is_resized_one_node_at_a_time()
     {
         var release = await api.CreateReleaseAsync("cluster");
-        await release.ApplyAsync("{mode: cluster, cluster: {updateStrategy: RollingUpdate}}");
+        await release.ApplyAsync("{mode: cluster, cluster: {updateStrategy: OnDelete}}");
         var set = (await release.GetAsync("statefulsets"))["spec"]!;
-        ((string?)set["updateStrategy"]!["type"]).ShouldBe("RollingUpdate");
+        ((string?)set["updateStrategy"]!["type"]).ShouldBe("OnDelete");
         ((string?)set["podManagementPolicy"]).ShouldBe("Parallel");
         (
             (bool?)
@@ -190,7 +208,9 @@ public sealed class HelmChartTests(KubernetesApi api) : IClassFixture<Kubernetes
         await ShouldFailAsync(release.ApplyAsync("{mode: cluster, cluster: {replicas: 5}}"), "one at a time");
         await release.ApplyAsync("{mode: cluster, cluster: {replicas: 4}}");
         (await ReadTemplateAsync(release)).ShouldBe($"{set["template"]}", "scaling does not restart the other pods");
-        ((string?)(await release.GetAsync("statefulsets"))["spec"]!["updateStrategy"]!["type"]).ShouldBe("OnDelete");
+        ((string?)(await release.GetAsync("statefulsets"))["spec"]!["updateStrategy"]!["type"]).ShouldBe(
+            "RollingUpdate"
+        );
         ((string)(await release.GetAsync("configmaps"))["data"]!["bleepstore.yaml"]!).ShouldContain(
             "bleepstore-3.bleepstore-headless.cluster.svc"
         );

@@ -135,6 +135,22 @@ public sealed class HelmValuesTests(KubernetesApi api) : IClassFixture<Kubernete
             .ShouldBeEmpty(error.Message);
     }
 
+    [Theory]
+    [InlineData("mode: cluster", "type: RollingUpdate", "subPath:")]
+    [InlineData("{mode: cluster, cluster: {updateStrategy: OnDelete}}", "type: OnDelete", "partition:")]
+    [InlineData("{mode: cluster, image: {tag: 0.4.0}}", "type: OnDelete", "BLEEPSTORE_CONFIG")]
+    [InlineData("{image: {tag: 0.4.0}}", "subPath: bleepstore.yaml", "helm.sh/hook: test")]
+    [InlineData("maintenance: {enabled: true}", "sleep infinity", "containerPort:")]
+    [InlineData("{mode: cluster, maintenance: {singleNode: true}}", "replicas: 1", "bleepstore-1.")]
+    [InlineData("tls: {existingSecret: own}", "https://bleepstore-console:9001", "BLEEPSTORE_ROLLOUT_REVISION")]
+    public async Task The_values_select_how_the_pods_run_and_are_replaced(string values, string present, string absent)
+    {
+        var rendered = await api.HelmAsync(values, "template", HelmRelease.Name, HelmRelease.Chart, "--values=-");
+
+        rendered.ShouldContain(present, Case.Sensitive);
+        rendered.ShouldNotContain(absent, Case.Sensitive);
+    }
+
     [Fact]
     public async Task OpenShift_assigns_the_user_and_groups()
     {

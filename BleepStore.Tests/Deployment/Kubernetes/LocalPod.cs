@@ -176,9 +176,10 @@ internal sealed class LocalPod(HelmRelease release, string workloads, int ordina
             );
             if (volume["configMap"] is { } map)
             {
-                var text = (string)
-                    (await release.GetAsync("configmaps", (string)map["name"]!))["data"]![(string)mount["subPath"]!]!;
-                await File.WriteAllTextAsync(path, PathOf(text), Token);
+                Directory.CreateDirectory(path);
+                var files = (await release.GetAsync("configmaps", (string)map["name"]!))["data"]!.AsObject();
+                foreach (var (name, text) in files)
+                    await File.WriteAllTextAsync(Path.Join(path, name), PathOf((string)text!), Token);
                 continue;
             }
 
@@ -215,13 +216,18 @@ internal sealed class LocalPod(HelmRelease release, string workloads, int ordina
             _environment["BLEEPSTORE__" + setting] = AddressOf(ordinal);
 
         foreach (var variable in container["env"]!.AsArray())
-        {
-            var source = variable!["valueFrom"];
-            _environment[(string)variable["name"]!] =
-                source is null ? (string?)variable["value"]
-                : (string?)source["fieldRef"]?["fieldPath"] == "metadata.name" ? NameOf(ordinal)
-                : await release.FindSecretAsync(source["secretKeyRef"]!);
-        }
+            _environment[(string)variable!["name"]!] = await FindValueAsync(variable);
+    }
+
+    private async Task<string?> FindValueAsync(JsonNode variable)
+    {
+        if (variable["valueFrom"] is not { } source)
+            return PathOf((string)variable["value"]!);
+        if (source["secretKeyRef"] is { } secret)
+            return await release.FindSecretAsync(secret);
+
+        // No controller labels these pods with a revision, so their readiness paces no update.
+        return (string?)source["fieldRef"]!["fieldPath"] == "metadata.name" ? NameOf(ordinal) : null;
     }
 
     private async Task KillAsync()

@@ -1,4 +1,4 @@
-# See docs/deploy/kubernetes.md for examples and procedures.
+# See docs/deploy/kubernetes.md for examples, and docs/operate/kubernetes.md for procedures.
 
 # The mode cannot be changed after installation.
 #   single:    one pod with a persistent volume
@@ -28,8 +28,8 @@ keys:
 # or list them in mountedSecrets and use the setting's _file form.
 config:
   server:
-    # Keep serving while Kubernetes removes a terminating pod from its Services.
-    drain_delay: 5s
+    # Keep serving while Kubernetes takes a terminating pod, or a node that is being removed, out of its Services.
+    drain_delay: 10s
   logging:
     format: json
 
@@ -87,8 +87,9 @@ cluster:
     key: uri
   # "required" keeps the pods on separate Kubernetes nodes. Use "preferred" only for testing.
   antiAffinity: required
-  # With "OnDelete", you restart each pod yourself. "RollingUpdate" does not wait until a restarted pod has caught up; use it only for testing.
-  updateStrategy: OnDelete
+  # "RollingUpdate" replaces each pod once the previous one has caught up. With "OnDelete", you delete each pod yourself.
+  # Defaults to "RollingUpdate", unless image.tag names a release before 0.5.0.
+  updateStrategy: ""
   # The DNS domain of the Kubernetes cluster. Cannot be changed after installation.
   domain: cluster.local
 
@@ -101,6 +102,7 @@ stateless:
 
 # Each pod's volume in single and cluster mode. Use block storage, not a network file system.
 persistence:
+  # To raise a size later, see docs/operate/kubernetes.md.
   size: 20Gi
   # Empty for the default storage class.
   storageClass: ""
@@ -113,6 +115,13 @@ persistence:
     size: 100Gi
     # Defaults to persistence.storageClass.
     storageClass: ""
+
+# For repairs and restores; see docs/operate/kubernetes.md.
+maintenance:
+  # Runs the pods with their volumes and settings, but without the server, for commands that need a stopped store.
+  enabled: false
+  # Runs only the first pod of a cluster, without peers, so that a restored store can become a cluster.
+  singleNode: false
 
 ports:
   s3: 9000

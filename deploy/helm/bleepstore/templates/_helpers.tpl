@@ -66,3 +66,50 @@ bleepstore/{{ .Release.Namespace }}/{{ include "bleepstore.fullname" . }}
 {{- define "bleepstore.peerSuffix" -}}
 {{ include "bleepstore.fullname" . }}-headless.{{ .Release.Namespace }}.svc.{{ .Values.cluster.domain }}:{{ .Values.ports.cluster }}
 {{- end }}
+
+{{- define "bleepstore.image" -}}
+{{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+{{- end }}
+
+{{/* Not empty if the values pin a release before 0.5.0, which knows neither BLEEPSTORE_CONFIG nor BLEEPSTORE_ROLLOUT_REVISION. */}}
+{{- define "bleepstore.isOldImage" -}}
+{{ if regexMatch "^v?0[.][0-4][.]" (.Values.image.tag | default "") }}true{{ end }}
+{{- end }}
+
+{{- define "bleepstore.updateStrategy" -}}
+{{ .Values.cluster.updateStrategy | default (empty (include "bleepstore.isOldImage" .) | ternary "RollingUpdate" "OnDelete") }}
+{{- end }}
+
+{{/* Not empty if the pods run without their server. */}}
+{{- define "bleepstore.isStopped" -}}
+{{ if dig "maintenance" "enabled" false .Values.AsMap }}true{{ end }}
+{{- end }}
+
+{{- define "bleepstore.isSingleNode" -}}
+{{ if and (eq .Values.mode "cluster") (dig "maintenance" "singleNode" false .Values.AsMap) }}true{{ end }}
+{{- end }}
+
+{{/* The number of a cluster's pods. */}}
+{{- define "bleepstore.nodeCount" -}}
+{{ if include "bleepstore.isSingleNode" . }}1{{ else }}{{ int .Values.cluster.replicas }}{{ end }}
+{{- end }}
+
+{{/* The name, size and class of each claim of a pod. */}}
+{{- define "bleepstore.claims" -}}
+{{- $claims := list -}}
+{{- if not .Values.persistence.existingClaim -}}
+  {{- $claims = append $claims (dict "name" "data" "size" .Values.persistence.size "class" .Values.persistence.storageClass) -}}
+{{- end -}}
+{{- range until (include "bleepstore.driveCount" . | int) -}}
+  {{- $drives := $.Values.persistence.drives -}}
+  {{- $class := $drives.storageClass | default $.Values.persistence.storageClass -}}
+  {{- $claims = append $claims (dict "name" (printf "drive-%d" .) "size" ($drives.size | default "100Gi") "class" $class) -}}
+{{- end -}}
+{{ toYaml $claims }}
+{{- end }}
+
+{{/* The labels of the pod of "helm test". They differ from the servers', so that no Service or disruption budget selects it. */}}
+{{- define "bleepstore.testLabels" -}}
+app.kubernetes.io/name: bleepstore-test
+app.kubernetes.io/part-of: {{ include "bleepstore.fullname" . | quote }}
+{{- end }}

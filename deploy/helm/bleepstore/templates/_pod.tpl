@@ -6,6 +6,12 @@ metadata:
   annotations:
     # Restarts the pods when a setting changes. The peer list is excluded, because running nodes learn of new members from the cluster.
     checksum/config: {{ include "bleepstore.config" . | sha256sum | quote }}
+    {{- if include "bleepstore.isStopped" . }}
+    bleepstore/maintenance: stopped
+    {{- else if include "bleepstore.isSingleNode" . }}
+    # Restarts the first pod once it has peers again. Until then, it would start an empty store if it lost its volume.
+    bleepstore/maintenance: single-node
+    {{- end }}
     {{- with .Values.podAnnotations }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
@@ -93,20 +99,13 @@ podAntiAffinity:
 {{- end -}}
 {{- end }}
 
-{{- define "bleepstore.container" -}}
+{{/* How the container runs the server. */}}
+{{- define "bleepstore.server" -}}
 {{- $scheme := include "bleepstore.scheme" . | upper -}}
-name: bleepstore
-image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
-imagePullPolicy: {{ .Values.image.pullPolicy }}
+args: [serve, --config, /app/chart/bleepstore.yaml]
 ports:
   - {name: s3, containerPort: {{ .Values.ports.s3 }}}
   - {name: console, containerPort: {{ .Values.ports.console }}}
-env:
-  {{- include "bleepstore.env" . | nindent 2 }}
-{{- with .Values.extraEnvFrom }}
-envFrom:
-  {{- toYaml . | nindent 2 }}
-{{- end }}
 startupProbe:
   httpGet: {path: /healthz, port: s3, scheme: {{ $scheme }}}
   periodSeconds: 2
@@ -118,14 +117,40 @@ livenessProbe:
 readinessProbe:
   httpGet: {path: /readyz, port: s3, scheme: {{ $scheme }}}
   timeoutSeconds: 5
+  {{- if eq .Values.mode "cluster" }}
+  # Takes a node that is being removed out of the Services within server.drain_delay.
+  periodSeconds: 2
+  failureThreshold: 4
+  {{- end }}
+{{- end }}
+
+{{- define "bleepstore.container" -}}
+name: bleepstore
+image: {{ include "bleepstore.image" . }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+{{- if include "bleepstore.isStopped" . }}
+# The Services refer to their ports by name, so they send nothing to a pod without ports.
+command: [sh, -c, "trap 'exit 0' TERM; sleep infinity & wait"]
+{{- else }}
+{{ include "bleepstore.server" . }}
+{{- end }}
+env:
+  {{- include "bleepstore.env" . | nindent 2 }}
+{{- with .Values.extraEnvFrom }}
+envFrom:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
 resources:
   {{- toYaml .Values.resources | nindent 2 }}
 securityContext:
   {{- include "bleepstore.securityContext" (list . .Values.securityContext) | nindent 2 }}
 terminationMessagePolicy: FallbackToLogsOnError
 volumeMounts:
-  # These are the image's default paths, so commands run with "kubectl exec" need no options.
+  # Without subPath, so that the restart check reads the configuration that the next start would.
+  - {name: config, mountPath: /app/chart, readOnly: true}
+  {{- if include "bleepstore.isOldImage" . }}
   - {name: config, mountPath: /app/bleepstore.yaml, subPath: bleepstore.yaml, readOnly: true}
+  {{- end }}
   - {name: data, mountPath: /app/data}
   - {name: tmp, mountPath: /tmp}
   {{- range until (include "bleepstore.driveCount" . | int) }}
@@ -143,9 +168,8 @@ volumeMounts:
   {{- end }}
 {{- end }}
 
-{{- define "bleepstore.env" -}}
+{{- define "bleepstore.credentials" -}}
 {{- $auth := include "bleepstore.authSecret" . | quote -}}
-{{- $keys := include "bleepstore.keysSecret" . | quote -}}
 - name: BLEEPSTORE__AUTH__ACCESS_KEY
   valueFrom:
     secretKeyRef: {name: {{ $auth }}, key: access-key}
@@ -155,6 +179,20 @@ volumeMounts:
 - name: BLEEPSTORE__SERVER__ADMIN_TOKEN
   valueFrom:
     secretKeyRef: {name: {{ $auth }}, key: admin-token, optional: {{ not .Values.monitoring.serviceMonitor.enabled }}}
+{{- end }}
+
+{{- define "bleepstore.env" -}}
+{{- $keys := include "bleepstore.keysSecret" . | quote -}}
+{{ include "bleepstore.credentials" . }}
+{{- if not (include "bleepstore.isOldImage" .) }}
+# Commands that run with "kubectl exec" then need no options.
+- {name: BLEEPSTORE_CONFIG, value: /app/chart/bleepstore.yaml}
+{{- if eq .Values.mode "cluster" }}
+- name: BLEEPSTORE_ROLLOUT_REVISION
+  valueFrom:
+    fieldRef: {fieldPath: "metadata.labels['controller-revision-hash']"}
+{{- end }}
+{{- end }}
 - name: BLEEPSTORE_ROOT_KEY
   valueFrom:
     secretKeyRef: {name: {{ $keys }}, key: root-key}

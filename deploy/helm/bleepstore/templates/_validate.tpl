@@ -135,20 +135,28 @@ mode={{ .Values.mode }}{{ if eq .Values.mode "cluster" }}, cluster.domain={{ .Va
     {{- end -}}
     {{- /* Kubernetes would reject the StatefulSet only after Helm has written a configuration that lists the missing drives. */ -}}
     {{- if and (gt $drives $had) (lookup "apps/v1" "StatefulSet" $.Release.Namespace $name) -}}
-      {{- fail (printf "A StatefulSet cannot gain volumes. First run: kubectl -n %s delete statefulset %s --cascade=orphan" $.Release.Namespace $name) -}}
+      {{- $orphan := printf "kubectl -n %s delete statefulset %s --cascade=orphan" $.Release.Namespace $name -}}
+      {{- fail (printf "A StatefulSet cannot gain volumes. Follow docs/reference/helm.md#several-drives, which starts with: %s" $orphan) -}}
     {{- end -}}
     {{- if eq $.Values.mode "cluster" -}}
       {{- $installed := get .data "bleepstore.yaml" | fromYaml -}}
       {{- $current := len $installed.cluster.peers -}}
       {{- $hadDatabase := eq (dig "metadata" "engine" "" $installed) "postgres" -}}
-      {{- $change := sub $.Values.cluster.replicas $current -}}
+      {{- /* The pods that follow a single node wait until they are added, so any number of them can start. */ -}}
+      {{- $change := eq $current 1 | ternary 0 (sub $.Values.cluster.replicas $current) | int -}}
       {{- if and (ne $change 0) (eq $hadDatabase (empty (dig "postgres" "existingSecret" "" $.Values.cluster))) -}}
         {{- fail (printf "The cluster has %d nodes. Do not change cluster.replicas and cluster.postgres in one upgrade." $current) -}}
       {{- end -}}
       {{- if or (and (gt $change 1) (not $hadDatabase)) (lt $change -1) -}}
-        {{- fail (printf "The cluster has %d nodes. Change cluster.replicas by one at a time, as described in docs/deploy/kubernetes.md." $current) -}}
+        {{- fail (printf "The cluster has %d nodes. Change cluster.replicas by one at a time, as described in docs/operate/kubernetes.md." $current) -}}
       {{- end -}}
     {{- end -}}
   {{- end -}}
+{{- end -}}
+{{- if ne .Values.mode "stateless" -}}
+  {{- include "bleepstore.validateClaims" . -}}
+{{- end -}}
+{{- if eq .Values.mode "cluster" -}}
+  {{- include "bleepstore.validateRollout" . -}}
 {{- end -}}
 {{- end }}

@@ -2,7 +2,7 @@
 {{- $config := include "bleepstore.config" . | fromYaml }}
 {{- if eq .Values.mode "cluster" }}
   {{- $peers := list }}
-  {{- range until (int .Values.cluster.replicas) }}
+  {{- range until (include "bleepstore.nodeCount" . | int) }}
     {{- $pod := printf "%s-%d" (include "bleepstore.fullname" $) . }}
     {{- $peers = append $peers (dict "id" $pod "addr" (printf "%s.%s" $pod (include "bleepstore.peerSuffix" $))) }}
   {{- end }}

@@ -11,6 +11,7 @@ spec:
   ingress:
     - from:
         - podSelector: {{ $own }}
+        - podSelector: {{ dict "matchLabels" (include "bleepstore.testLabels" . | fromYaml) | toJson }}
     {{- range $port, $peers := dict "s3" (dig "s3From" (list (dict "podSelector" (dict))) $policy) "console" $policy.consoleFrom }}
     {{- /* A rule without peers would allow every source. */}}
     {{- if $peers }}

@@ -3,15 +3,22 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   {{- include "bleepstore.metadata" (list . "") | nindent 2 }}
+  annotations:
+    bleepstore/rollout: {{ include "bleepstore.rolloutChecksum" . | quote }}
 spec:
   serviceName: {{ include "bleepstore.fullname" . }}-headless
   # A cluster node is not ready until its peers run, so the pods must start together. Updates still replace one pod at a time.
   podManagementPolicy: Parallel
   {{- if eq .Values.mode "cluster" }}
-  replicas: {{ .Values.cluster.replicas }}
-  minReadySeconds: 30
+  replicas: {{ include "bleepstore.nodeCount" . }}
+  # Gives load balancers time to add a pod before the next one stops. An old image is also ready before it has caught up.
+  minReadySeconds: {{ empty (include "bleepstore.isOldImage" .) | ternary 10 30 }}
   updateStrategy:
-    type: {{ .Values.cluster.updateStrategy | default "OnDelete" }}
+    type: {{ include "bleepstore.updateStrategy" . }}
+    {{- if eq (include "bleepstore.updateStrategy" .) "RollingUpdate" }}
+    # Without this, a pod that is deleted during an update can return with the old template, which may not fit the ConfigMap.
+    rollingUpdate: {partition: 0}
+    {{- end }}
   {{- else }}
   replicas: 1
   {{- end }}
@@ -20,16 +27,7 @@ spec:
       {{- include "bleepstore.selectorLabels" . | nindent 6 }}
   template:
     {{- include "bleepstore.pod" . | nindent 4 }}
-  {{- $claims := list }}
-  {{- if not .Values.persistence.existingClaim }}
-    {{- $claims = append $claims (dict "name" "data" "size" .Values.persistence.size "class" .Values.persistence.storageClass) }}
-  {{- end }}
-  {{- range until (include "bleepstore.driveCount" . | int) }}
-    {{- $drives := $.Values.persistence.drives }}
-    {{- $class := $drives.storageClass | default $.Values.persistence.storageClass }}
-    {{- $claims = append $claims (dict "name" (printf "drive-%d" .) "size" ($drives.size | default "100Gi") "class" $class) }}
-  {{- end }}
-  {{- with $claims }}
+  {{- with include "bleepstore.claims" . | fromYamlArray }}
   volumeClaimTemplates:
     {{- range . }}
     - apiVersion: v1
