@@ -46,6 +46,7 @@ requirements=(
     "command -v mmdebstrap|mmdebstrap"
     "command -v docker-registry|docker-registry"
     "command -v ip|iproute2"
+    "command -v pgrep|procps"
     "command -v zip|zip"
     "test -x /usr/lib/cni/bridge|containernetworking-plugins"
     "test -x /usr/sbin/iptables|iptables"

@@ -315,6 +315,19 @@ public sealed class HelmValuesTests(KubernetesApi api) : IClassFixture<Kubernete
     }
 
     [Fact]
+    public void The_release_check_runs_every_command_block_of_the_Kubernetes_pages()
+    {
+        var tests = File.ReadAllText(
+            RepositoryFiles.Absolute("BleepStore.Tests/Deployment/Kubernetes/RunningChartTests.cs")
+        );
+
+        KubernetesGuide
+            .ReadCommands()
+            .Keys.Where(heading => !tests.Contains($"FollowAsync(\"{heading}\")", StringComparison.Ordinal))
+            .ShouldBeEmpty();
+    }
+
+    [Fact]
     public void The_values_schema_lists_every_documented_configuration_section()
     {
         var schema = JsonNode.Parse(File.ReadAllText(Path.Join(HelmRelease.Chart, "values.schema.json")))!;

@@ -94,46 +94,6 @@ public sealed class RunningImageTests(ReleaseBuild release, PodmanHost host) : I
     }
 
     [Fact]
-    public async Task The_pod_of_the_chart_passes_its_probes_and_keeps_its_data_when_it_is_replaced()
-    {
-        var chart = await ChartContainers.RenderAsync(host, await release.GetChartAsync(), "single");
-        await chart.StartAsync(0);
-        await chart.WaitForProbesAsync(0);
-        await ShouldBeConfinedAsync(ChartContainers.NameOf(0));
-        await host.RunAsync("podman", "exec", ChartContainers.NameOf(0), "bleepstore", "bucket", "create", "photos");
-        await PutAsync(chart.Credentials, chart.UrlOf(0) + "/photos/a");
-
-        await StopAsync(ChartContainers.NameOf(0));
-        await chart.StartAsync(0);
-        await chart.WaitForProbesAsync(0);
-
-        await ShouldReadAsync(chart.Credentials, chart.UrlOf(0) + "/photos/a");
-    }
-
-    [Fact]
-    public async Task Three_pods_form_a_cluster_with_the_included_etcd_and_serve_while_one_is_down()
-    {
-        var chart = await ChartContainers.RenderAsync(host, await release.GetChartAsync(), "cluster");
-        for (var pod = 0; pod < 3; pod++)
-            await chart.StartAsync(pod);
-        for (var pod = 0; pod < 3; pod++)
-            await chart.WaitForProbesAsync(pod);
-        await host.RunAsync("podman", "exec", ChartContainers.NameOf(0), "bleepstore", "bucket", "create", "photos");
-        await PutAsync(chart.Credentials, chart.UrlOf(0) + "/photos/a");
-
-        await StopAsync(ChartContainers.NameOf(0));
-        await PutAsync(chart.Credentials, chart.UrlOf(1) + "/photos/b");
-        await ShouldReadAsync(chart.Credentials, chart.UrlOf(2) + "/photos/a");
-
-        await chart.StartAsync(0);
-        await chart.WaitForProbesAsync(0);
-        await host.RunAsync("podman", "exec", ChartContainers.NameOf(0), "bleepstore", "cluster", "status", "--wait");
-        await host.RunAsync("podman", "kill", ChartContainers.NameOf(1));
-        await ShouldReadAsync(chart.Credentials, chart.UrlOf(0) + "/photos/a");
-        await ShouldReadAsync(chart.Credentials, chart.UrlOf(0) + "/photos/b");
-    }
-
-    [Fact]
     public async Task The_MinIO_image_runs_the_documented_Compose_file_and_serves_mc()
     {
         TestRequirement.Program("mc", "conda-forge's minio-client");
@@ -186,7 +146,6 @@ public sealed class RunningImageTests(ReleaseBuild release, PodmanHost host) : I
         }
     }
 
-    // A cluster responds with 503 while it elects a leader, and S3 clients retry that.
     private static string[] Curl(string credentials, string url) =>
         [
             "curl",

@@ -6,11 +6,15 @@ namespace BleepStore.Tests.EndToEnd.Upgrades;
 /// <summary>Builds the previous release from the repository's history, and keeps the result for later runs.</summary>
 internal static class PreviousRelease
 {
-    /// <summary>Release 0.4.0.</summary>
-    private const string Commit = "e8833efd00cf7ae27874dbb4cbfdc0b1677c3515";
+    public const string Version = "0.4.0";
+    public const string Commit = "e8833efd00cf7ae27874dbb4cbfdc0b1677c3515";
 
-    /// <summary>Builds the release on first use. Not thread-safe, so its callers belong in one test class.</summary>
-    public static async Task<string> GetExecutableAsync()
+    private static readonly Lazy<Task<string>> Executable = new(BuildAsync);
+
+    /// <summary>Builds the release on first use.</summary>
+    public static Task<string> GetExecutableAsync() => Executable.Value;
+
+    private static async Task<string> BuildAsync()
     {
         var output = Path.Combine(RepositoryPaths.Root, "BleepStore.Tests", "bin", "releases", Commit);
         if (!Directory.Exists(output))

@@ -1,0 +1,69 @@
+"""An S3 client of the release "bleepstore" that never retries. It runs on the node, and lists its objects in the file "written".
+
+    client.py put               writes ten objects
+    client.py load [reconnect]  writes and reads until the file "stop" exists, optionally with a new connection per request
+    client.py verify            reads every object that was written
+
+It exits 1 if any request fails.
+"""
+import base64, hashlib, json, os, subprocess, sys, time, uuid
+import boto3, botocore.config
+
+# Stored in the metadata, in a pack file, and in a file of its own.
+SIZES = [1_000, 20_000, 300_000]
+
+secret = json.loads(subprocess.check_output(["kubectl", "get", "secret", "bleepstore-auth", "-o", "json"]))["data"]
+s3 = boto3.client(
+    "s3", endpoint_url="http://bleepstore:9000", region_name="us-east-1",
+    aws_access_key_id=base64.b64decode(secret["access-key"]).decode(), aws_secret_access_key=base64.b64decode(secret["secret-key"]).decode(),
+    config=botocore.config.Config(retries={"total_max_attempts": 1}, s3={"addressing_style": "path"}))
+failures = []
+
+
+def body_of(key):
+    return hashlib.shake_128(key.encode()).digest(int(key.split("-")[0]))
+
+
+def read(key):
+    if s3.get_object(Bucket="photos", Key=key)["Body"].read() != body_of(key):
+        raise ValueError("The content differs.")
+
+
+def write(key):
+    s3.put_object(Bucket="photos", Key=key, Body=body_of(key))
+    with open("written", "a") as written:
+        print(key, file=written)
+    read(key)
+
+
+def attempt(request, key):
+    try:
+        request(key)
+    except Exception as error:
+        failures.append(f"{time.strftime('%T')} {request.__name__} {key}: {error!r}")
+
+
+def new_key(number):
+    return f"{SIZES[number % len(SIZES)]}-{uuid.uuid4()}"
+
+
+def close_connection(request, **_):
+    request.headers["Connection"] = "close"
+
+
+if sys.argv[1] == "put":
+    for number in range(10):
+        attempt(write, new_key(number))
+elif sys.argv[1] == "load":
+    if "reconnect" in sys.argv:
+        s3.meta.events.register("before-send.s3", close_connection)
+    number = 0
+    while not os.path.exists("stop"):
+        attempt(write, new_key(number))
+        open("loading", "w").close()
+        number += 1
+        time.sleep(0.1)
+else:
+    for key in open("written").read().split():
+        attempt(read, key)
+sys.exit("\n".join(failures) or 0)
