@@ -131,7 +131,7 @@ internal sealed class ClusterNode : IAsyncDisposable
         }
 
         bool IsNew() =>
-            settings.UsesDatabase ? !File.Exists(MemberFile.PathOf(settings)) : RaftCoordinator.IsNew(settings);
+            settings.UsesDatabase ? !File.Exists(MemberFile.PathOf(settings)) : RaftCoordinator.MayBootstrap(settings);
     }
 
     /// <summary>

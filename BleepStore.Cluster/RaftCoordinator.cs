@@ -183,13 +183,18 @@ internal sealed class RaftCoordinator : ICoordinator
         settings.Etcd is null ? EtcdProcess.IsNew(settings) : ExternalEtcdMembership.IsNew(settings);
 
     /// <summary>
+    /// Returns true if other new nodes may form a cluster with this one. A node that is being recovered has no etcd data for a moment, but
+    /// holds a store.
+    /// </summary>
+    public static bool MayBootstrap(ClusterSettings settings) =>
+        IsNew(settings) && !new ReplicaDirectory(settings.ReplicaDirectory).IsRecovering;
+
+    /// <summary>
     /// Returns true if the node is new and knows no peers, so that it must look for a cluster. A node that is being recovered, or is the
     /// last member of its cluster, also knows no peers. For such a node the result is false, because there are no peers to find.
     /// </summary>
     public static bool MustFindCluster(ClusterSettings settings) =>
-        IsNew(settings)
-        && PeerRegistry.GetPeers(settings).IsEmpty
-        && !new ReplicaDirectory(settings.ReplicaDirectory).IsRecovering;
+        MayBootstrap(settings) && PeerRegistry.GetPeers(settings).IsEmpty;
 
     /// <summary>Opens the metadata for a CLI command, whether or not the local server is running.</summary>
     [SuppressMessage(

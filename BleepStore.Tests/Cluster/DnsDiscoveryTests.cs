@@ -93,6 +93,19 @@ public sealed class DnsDiscoveryTests : IAsyncLifetime
         RaftCoordinator.MustFindCluster(settings).ShouldBeFalse();
     }
 
+    [Fact]
+    public void A_recovering_node_without_etcd_data_does_not_let_empty_nodes_create_a_store()
+    {
+        using var directory = new TemporaryDirectory();
+        var settings = SettingsOf(0) with { Directory = directory.Path };
+        Directory.CreateDirectory(settings.ReplicaDirectory);
+        RaftCoordinator.MayBootstrap(settings).ShouldBeTrue();
+
+        new ReplicaDirectory(settings.ReplicaDirectory).Recover();
+
+        RaftCoordinator.MayBootstrap(settings).ShouldBeFalse();
+    }
+
     private async Task StartAsync(int machine, bool isNew = true) =>
         _servers.Add(await PeerServer.StartAsync(SettingsOf(machine), _certificates, () => isNew, Token));
 
