@@ -33,7 +33,7 @@ internal sealed class MinioHealth(HealthMonitor checks, DrainState drain)
             return StatusCodes.Status200OK;
         }
 
-        if (!drain.IsReady || !await checks.CanServeAsync(cancellationToken))
+        if (!drain.IsReady || drain.IsShedding || !await checks.CanServeAsync(cancellationToken))
         {
             return StatusCodes.Status503ServiceUnavailable;
         }

@@ -76,7 +76,8 @@ internal sealed class HealthExchange(
     /// <summary>Asks a node that is about to be removed to send its clients elsewhere, and waits for that.</summary>
     public async Task AwaitDepartureAsync(ClusterPeer node, CancellationToken cancellationToken)
     {
-        using var client = new PeerClient(node, certificates, time, DepartureTimeout);
+        // A node that is busy with its clients needs the drain most, so it gets time for the TLS handshake.
+        using var client = new PeerClient(node, certificates, time, DepartureTimeout, PeerSockets.ConnectAsync);
         try
         {
             await client.AwaitDepartureAsync(cancellationToken);

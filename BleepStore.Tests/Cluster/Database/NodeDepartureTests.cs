@@ -26,7 +26,7 @@ public sealed class NodeDepartureTests
         var removal = first.RunSuccessfullyAsync("cluster", "remove", "n2");
         try
         {
-            await TestTimeout.UntilAsync(() => drain.IsShedding);
+            await await Task.WhenAny(removal, TestTimeout.UntilAsync(() => drain.IsShedding));
             using var readiness = await http.GetAsync("/readyz", Token);
             readiness.StatusCode.ShouldBe(HttpStatusCode.ServiceUnavailable);
             using var anonymous = await http.GetAsync("/", Token);
