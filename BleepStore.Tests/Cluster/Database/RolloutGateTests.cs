@@ -1,5 +1,6 @@
 using System.Net;
 using BleepStore.Tests.Maintenance.Ownership;
+using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Cluster.Database;
 
@@ -26,13 +27,13 @@ public sealed class RolloutGateTests
         using var log = new TestLog();
         updated.Configure += options => options.Log = log;
         updated.Variables[Revision] = "new";
-        await updated.StartAsync();
+        await cluster.StartAsync([updated]);
 
         await log.WaitForAsync("Not ready until another node can safely stop");
         (await IsReadyAsync(updated)).ShouldBeFalse();
         await TestTimeout.UntilAsync(() => IsReadyAsync(next));
 
-        await dead.StartAsync();
+        await cluster.StartAsync([dead]);
         await log.WaitForAsync("Ready, because another node can safely stop");
         await dead.StopAsync();
         await TestTimeout.UntilAsync(() => IsReadyAsync(updated));

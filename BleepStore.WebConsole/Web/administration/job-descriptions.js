@@ -51,6 +51,7 @@ export const descriptions = {
   replication: 'Copies changes to replication destinations.',
   restart_check: 'Tests whether the server could restart.',
   restore_expiration: 'Archives restored files again when their time is up.',
+  rollout_readiness: 'Keeps a started pod unready until another one can safely stop.',
   root_key_rotation: 'Loads a new root key, and finishes its rotation.',
   scrub: 'Reads all data on a schedule to find corruption.',
   shard_deletion: 'Deletes data that a disk no longer needs to hold.',
