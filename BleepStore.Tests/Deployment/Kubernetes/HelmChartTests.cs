@@ -214,7 +214,9 @@ public sealed class HelmChartTests(KubernetesApi api) : IClassFixture<Kubernetes
         ((string)(await release.GetAsync("configmaps"))["data"]!["bleepstore.yaml"]!).ShouldContain(
             "bleepstore-3.bleepstore-headless.cluster.svc"
         );
-        await release.ApplyAsync("mode: cluster");
+
+        // The API server rejects OnDelete while a partition remains.
+        await release.ApplyAsync("{mode: cluster, cluster: {updateStrategy: OnDelete}}");
     }
 
     [Fact]

@@ -141,7 +141,7 @@ public sealed class HelmValuesTests(KubernetesApi api) : IClassFixture<Kubernete
     [InlineData("{mode: cluster, image: {tag: 0.4.0}}", "type: OnDelete", "BLEEPSTORE_CONFIG")]
     [InlineData("{image: {tag: 0.4.0}}", "subPath: bleepstore.yaml", "helm.sh/hook: test")]
     [InlineData("maintenance: {enabled: true}", "sleep infinity", "containerPort:")]
-    [InlineData("{mode: cluster, maintenance: {singleNode: true}}", "replicas: 1", "bleepstore-1.")]
+    [InlineData("{mode: cluster, maintenance: {singleNode: true}}", "replicas: 1", "id: bleepstore-1")]
     [InlineData("tls: {existingSecret: own}", "https://bleepstore-console:9001", "BLEEPSTORE_ROLLOUT_REVISION")]
     public async Task The_values_select_how_the_pods_run_and_are_replaced(string values, string present, string absent)
     {

@@ -43,6 +43,11 @@ spec:
         - |
           bleepstore status --url "$ADMIN_URL" --wait --timeout 3m > /dev/null
           bleepstore health --url "$S3_URL"
+          # A job that failed while a pod restarted counts as a problem until its next attempt.
+          for pause in 5 10 20; do
+            if bleepstore status --url "$ADMIN_URL"; then exit 0; fi
+            sleep "$pause"
+          done
           bleepstore status --url "$ADMIN_URL"
       env:
         - {name: S3_URL, value: "{{ $scheme }}://{{ $name }}:{{ .Values.ports.s3 }}"}
