@@ -15,6 +15,15 @@ public sealed class KubernetesNode(ReleaseBuild release) : IAsyncDisposable
     /// <summary>The directory of the previous release's chart, relative to the working directory.</summary>
     public const string PreviousChart = "previous/deploy/helm/bleepstore";
 
+    private const string DescribePods = """
+        kubectl get pods,pvc
+        kubectl get events --field-selector type=Warning --sort-by=.lastTimestamp | tail -n 8 | cut -c -300
+        for pod in $(kubectl get pods -o name); do
+          echo "--- $pod"
+          kubectl logs $pod --tail=20 2>&1 | cut -c -400 || true
+        done
+        """;
+
     private static readonly string Script = RepositoryFiles.Absolute(
         "BleepStore.Tests/Deployment/Kubernetes/node/cluster.sh"
     );
@@ -33,8 +42,20 @@ public sealed class KubernetesNode(ReleaseBuild release) : IAsyncDisposable
     public Task StartAsync() => _started ??= CreateAsync();
 
     /// <summary>Runs a Bash script on the node, fails at its first failing command, and returns its output.</summary>
-    public async Task<string> RunAsync(string script) =>
-        (await ToolProcess.RunSuccessfullyAsync(Enter(script), CancellationToken.None)).StandardOutput.Trim();
+    public async Task<string> RunAsync(string script)
+    {
+        try
+        {
+            var result = await ToolProcess.RunSuccessfullyAsync(Enter(script), CancellationToken.None);
+            return result.StandardOutput.Trim();
+        }
+        catch (ToolFailedException e)
+        {
+            // The next test deletes the pods and their logs.
+            var pods = await ToolProcess.RunAsync(Enter(DescribePods), CancellationToken.None);
+            throw new InvalidOperationException($"A script failed with these pods:\n{pods.StandardOutput}", e);
+        }
+    }
 
     /// <summary>Runs a Bash script that must fail, and returns its output and errors.</summary>
     public async Task<string> FailAsync(string script)
@@ -76,7 +97,7 @@ public sealed class KubernetesNode(ReleaseBuild release) : IAsyncDisposable
                 ["K8S_STATE"] = _home.Join("state"),
                 ["AWS_EC2_METADATA_DISABLED"] = "true",
             },
-            Timeout = TimeSpan.FromMinutes(30),
+            Timeout = TimeSpan.FromMinutes(15),
         };
 
     private ToolCommand Enter(string script) =>
@@ -90,11 +111,11 @@ public sealed class KubernetesNode(ReleaseBuild release) : IAsyncDisposable
 
     private async Task CreateAsync()
     {
-        if (!OperatingSystem.IsLinux())
-            TestRequirement.Missing("The Kubernetes node runs only on Linux.");
+        // No package can supply cgroup v1, so a host without it skips these tests even in CI.
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "The Kubernetes node runs only on Linux.");
         var check = await ToolProcess.RunAsync(Command("check"), CancellationToken.None);
-        if (check.ExitCode != 0)
-            TestRequirement.Missing(check.StandardOutput.Trim());
+        if (check.ExitCode == 1)
+            Assert.Skip(check.StandardOutput.Trim());
 
         // Only this step has the user's environment, for the package sources.
         await ReleaseBuild.RunAsync(_home.Path, [("K8S_CACHE", Cache)], Script, "prepare");

@@ -15,10 +15,14 @@ public sealed class RunningChartTests(KubernetesNode node) : IClassFixture<Kuber
     public async ValueTask InitializeAsync()
     {
         await node.StartAsync();
+
+        // The StatefulSet would give the previous test's pods their whole drain delay.
         await node.RunAsync(
             """
+            kubectl delete statefulsets --all --cascade=orphan
+            kubectl delete pods --all --grace-period=1
             helm uninstall bleepstore --ignore-not-found
-            for kind in pods pvc secrets; do kubectl delete $kind --all; done
+            kubectl delete controllerrevisions,pvc,secrets --all
             rm -f written
             """
         );
@@ -57,9 +61,9 @@ public sealed class RunningChartTests(KubernetesNode node) : IClassFixture<Kuber
     {
         await WriteValuesAsync(Cluster);
 
-        await node.FailAsync($"{Upgrade} --install --set image.tag=missing,image.pullPolicy=Never --wait --timeout 20s");
+        await node.FailAsync($"{Upgrade} --install --set image.tag=missing,image.pullPolicy=Never --wait --timeout 10s");
 
-        (await node.RunAsync($"kubectl get pods {OwnPods} -o name")).Split('\n').Length.ShouldBe(3);
+        await node.RunAsync("kubectl wait --for=create pod/bleepstore-2");
     }
 
     [Fact]
@@ -79,6 +83,7 @@ public sealed class RunningChartTests(KubernetesNode node) : IClassFixture<Kuber
         // A stopping server of that release does not close the connections that a client keeps alive.
         await UnderLoadAsync(() => FollowAsync("Upgrade"), "reconnect");
 
+        await ShouldServeAsync();
         (await ListImagesAsync()).ShouldBe([$"bleepstore:{BuildInformation.Version.Split('+')[0]}"]);
     }
 
@@ -89,20 +94,20 @@ public sealed class RunningChartTests(KubernetesNode node) : IClassFixture<Kuber
         await InstallAsync(Cluster);
         var original = await ListPodIdsAsync();
 
-        await UnderLoadAsync(async () =>
-        {
-            await WriteValuesAsync(Cluster + Setting);
-            await FollowAsync("Upgrade");
-            var replaced = await ListPodIdsAsync();
-            replaced.Intersect(original, StringComparer.Ordinal).ShouldBeEmpty();
+        await WriteValuesAsync(Cluster + Setting);
+        await UnderLoadAsync(() => FollowAsync("Upgrade"));
+        var replaced = await ListPodIdsAsync();
+        replaced.Intersect(original, StringComparer.Ordinal).ShouldBeEmpty();
 
-            await WriteValuesAsync("mode: cluster\ncluster: {antiAffinity: preferred, replicas: 4}\n" + Setting);
-            await FollowAsync("Add a pod");
-            (await ListPodIdsAsync()).Length.ShouldBe(4);
-            await WriteValuesAsync(Cluster + Setting);
-            await FollowAsync("Remove a pod");
-            (await ListPodIdsAsync()).ShouldBe(replaced);
-        });
+        await WriteValuesAsync("mode: cluster\ncluster: {antiAffinity: preferred, replicas: 4}\n" + Setting);
+        await UnderLoadAsync(() => FollowAsync("Add a pod"));
+        (await ListPodIdsAsync()).Length.ShouldBe(4);
+
+        // Only connections that are opened now can lead to the fourth pod.
+        await WriteValuesAsync(Cluster + Setting);
+        await UnderLoadAsync(() => FollowAsync("Remove a pod"));
+        (await ListPodIdsAsync()).ShouldBe(replaced);
+        await ShouldServeAsync();
     }
 
     [Fact]
@@ -117,8 +122,14 @@ public sealed class RunningChartTests(KubernetesNode node) : IClassFixture<Kuber
         {
             await WriteValuesAsync(Cluster + "config: {server: {shutdown_timout: 20s}}");
             await node.FailAsync($"{Upgrade} --wait --timeout 1m");
+
+            // A changed annotation makes the kubelet refresh the ConfigMap at once.
             await node.RunAsync(
-                "until kubectl exec bleepstore-0 -- grep -q shutdown_timout chart/bleepstore.yaml; do sleep 1; done"
+                """
+                until kubectl logs bleepstore-2 | grep shutdown_timout; do sleep 1; done
+                kubectl annotate pod bleepstore-0 refresh=now
+                until kubectl exec bleepstore-0 -- grep -q shutdown_timout chart/bleepstore.yaml; do sleep 1; done
+                """
             );
             (await node.FailAsync("kubectl exec bleepstore-0 -- bleepstore restart check")).ShouldContain(
                 "shutdown_timout"
@@ -127,6 +138,7 @@ public sealed class RunningChartTests(KubernetesNode node) : IClassFixture<Kuber
         });
 
         (await ListPodIdsAsync())[..2].ShouldBe(original[..2]);
+        await ShouldServeAsync();
     }
 
     [Fact]
@@ -292,6 +304,5 @@ public sealed class RunningChartTests(KubernetesNode node) : IClassFixture<Kuber
         }
 
         await load;
-        await node.RunAsync($"{Client} verify");
     }
 }

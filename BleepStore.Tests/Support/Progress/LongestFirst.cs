@@ -25,6 +25,7 @@ public sealed class LongestFirst : ITestCollectionOrderer
     [
         .. new[]
         {
+            typeof(RunningChartTests),
             typeof(OpenTofuTests),
             typeof(ClientTests),
             typeof(ClusterFormatTests),

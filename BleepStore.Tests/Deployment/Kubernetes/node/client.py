@@ -6,17 +6,19 @@
 
 It exits 1 if any request fails.
 """
-import base64, hashlib, json, os, subprocess, sys, time, uuid
+import base64, hashlib, itertools, json, os, subprocess, sys, time, uuid
 import boto3, botocore.config
 
 # Stored in the metadata, in a pack file, and in a file of its own.
 SIZES = [1_000, 20_000, 300_000]
 
 secret = json.loads(subprocess.check_output(["kubectl", "get", "secret", "bleepstore-auth", "-o", "json"]))["data"]
-s3 = boto3.client(
+# Each client keeps one connection alive, so it takes several to reach every pod.
+clients = [boto3.client(
     "s3", endpoint_url="http://bleepstore:9000", region_name="us-east-1",
     aws_access_key_id=base64.b64decode(secret["access-key"]).decode(), aws_secret_access_key=base64.b64decode(secret["secret-key"]).decode(),
-    config=botocore.config.Config(retries={"total_max_attempts": 1}, s3={"addressing_style": "path"}))
+    config=botocore.config.Config(retries={"total_max_attempts": 1}, s3={"addressing_style": "path"})) for _ in range(11)]
+turns = itertools.cycle(clients)
 failures = []
 
 
@@ -25,12 +27,12 @@ def body_of(key):
 
 
 def read(key):
-    if s3.get_object(Bucket="photos", Key=key)["Body"].read() != body_of(key):
+    if next(turns).get_object(Bucket="photos", Key=key)["Body"].read() != body_of(key):
         raise ValueError("The content differs.")
 
 
 def write(key):
-    s3.put_object(Bucket="photos", Key=key, Body=body_of(key))
+    next(turns).put_object(Bucket="photos", Key=key, Body=body_of(key))
     with open("written", "a") as written:
         print(key, file=written)
     read(key)
@@ -56,12 +58,14 @@ if sys.argv[1] == "put":
         attempt(write, new_key(number))
 elif sys.argv[1] == "load":
     if "reconnect" in sys.argv:
-        s3.meta.events.register("before-send.s3", close_connection)
+        for client in clients:
+            client.meta.events.register("before-send.s3", close_connection)
     number = 0
     while not os.path.exists("stop"):
         attempt(write, new_key(number))
-        open("loading", "w").close()
         number += 1
+        if number == len(clients):
+            open("loading", "w").close()
         time.sleep(0.1)
 else:
     for key in open("written").read().split():
