@@ -9,7 +9,9 @@ internal static class PreviousRelease
     public const string Version = "0.4.0";
     public const string Commit = "e8833efd00cf7ae27874dbb4cbfdc0b1677c3515";
 
-    private static readonly Lazy<Task<string>> Executable = new(BuildAsync);
+#pragma warning disable VSTHRD011 // The factory only queues work to the thread pool, so it cannot deadlock.
+    private static readonly Lazy<Task<string>> Executable = new(() => Task.Run(BuildAsync, CancellationToken.None));
+#pragma warning restore VSTHRD011
 
     /// <summary>Builds the release on first use.</summary>
     public static Task<string> GetExecutableAsync() => Executable.Value;
