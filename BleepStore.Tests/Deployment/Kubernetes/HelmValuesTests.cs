@@ -317,13 +317,13 @@ public sealed class HelmValuesTests(KubernetesApi api) : IClassFixture<Kubernete
     [Fact]
     public void The_release_check_runs_every_command_block_of_the_Kubernetes_pages()
     {
-        var tests = File.ReadAllText(
-            RepositoryFiles.Absolute("BleepStore.Tests/Deployment/Kubernetes/RunningChartTests.cs")
+        var tests = string.Concat(
+            RepositoryFiles.Find(".cs", "BleepStore.Tests/Deployment/Kubernetes").Select(File.ReadAllText)
         );
 
         KubernetesGuide
             .ReadCommands()
-            .Keys.Where(heading => !tests.Contains($"FollowAsync(\"{heading}\")", StringComparison.Ordinal))
+            .Keys.Where(heading => !tests.Contains($"FollowAsync(\"{heading}\"", StringComparison.Ordinal))
             .ShouldBeEmpty();
     }
 

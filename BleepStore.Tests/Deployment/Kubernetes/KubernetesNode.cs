@@ -15,13 +15,21 @@ public sealed class KubernetesNode(ReleaseBuild release) : IAsyncDisposable
     /// <summary>The directory of the previous release's chart, relative to the working directory.</summary>
     public const string PreviousChart = "previous/deploy/helm/bleepstore";
 
+    /// <summary>The time limit of a script that names none.</summary>
+    public const int DefaultMinutes = 2;
+
     private const string DescribePods = """
-        kubectl get pods,pvc
+        set +e
+        date
+        cat /proc/loadavg
+        kubectl get statefulsets,pods,pvc
         kubectl get events --field-selector type=Warning --sort-by=.lastTimestamp | tail -n 8 | cut -c -300
         for pod in $(kubectl get pods -o name); do
           echo "--- $pod"
-          kubectl logs $pod --tail=20 2>&1 | cut -c -400 || true
+          kubectl logs $pod --tail=30 2>&1 | cut -c -400
+          kubectl logs $pod --previous --tail=5 2> /dev/null | cut -c -400 | sed 's/^/previous container: /'
         done
+        tail -n 3 ../log/{kubelet,kube-controller-manager,python3} | cut -c -300
         """;
 
     private static readonly string Script = RepositoryFiles.Absolute(
@@ -42,26 +50,19 @@ public sealed class KubernetesNode(ReleaseBuild release) : IAsyncDisposable
     public Task StartAsync() => _started ??= CreateAsync();
 
     /// <summary>Runs a Bash script on the node, fails at its first failing command, and returns its output.</summary>
-    public async Task<string> RunAsync(string script)
+    /// <param name="script">The commands.</param>
+    /// <param name="minutes">The time limit, which should be about twice the script's usual duration.</param>
+    public async Task<string> RunAsync(string script, int minutes = DefaultMinutes)
     {
-        try
-        {
-            var result = await ToolProcess.RunSuccessfullyAsync(Enter(script), CancellationToken.None);
-            return result.StandardOutput.Trim();
-        }
-        catch (ToolFailedException e)
-        {
-            // The next test deletes the pods and their logs.
-            var pods = await ToolProcess.RunAsync(Enter(DescribePods), CancellationToken.None);
-            throw new InvalidOperationException($"A script failed with these pods:\n{pods.StandardOutput}", e);
-        }
+        // The trace shows which command failed or hung, and when it started.
+        var result = await ExpectAsync("PS4='+ $SECONDS s: '; set -x\n" + script, minutes, succeeds: true);
+        return result.StandardOutput.Trim();
     }
 
     /// <summary>Runs a Bash script that must fail, and returns its output and errors.</summary>
     public async Task<string> FailAsync(string script)
     {
-        var result = await ToolProcess.RunAsync(Enter(script), CancellationToken.None);
-        result.ExitCode.ShouldNotBe(0, result.Describe());
+        var result = await ExpectAsync(script, DefaultMinutes, succeeds: false);
         return result.StandardOutput + result.StandardError;
     }
 
@@ -72,7 +73,7 @@ public sealed class KubernetesNode(ReleaseBuild release) : IAsyncDisposable
     /// <summary>Adds the previous release's image, and its chart as <see cref="PreviousChart"/>.</summary>
     public async Task AddPreviousReleaseAsync()
     {
-        await ControlAsync("build", PreviousRelease.Version, await PreviousRelease.GetExecutableAsync());
+        await AddImageAsync(PreviousRelease.Version, await PreviousRelease.GetExecutableAsync());
         var archive = _home.Join("previous.tar");
         string[] export = ["archive", "--prefix=previous/", "--output", archive, PreviousRelease.Commit, "deploy/helm"];
         await ReleaseBuild.RunAsync(RepositoryPaths.Root, [], "git", export);
@@ -97,14 +98,40 @@ public sealed class KubernetesNode(ReleaseBuild release) : IAsyncDisposable
                 ["K8S_STATE"] = _home.Join("state"),
                 ["AWS_EC2_METADATA_DISABLED"] = "true",
             },
-            Timeout = TimeSpan.FromMinutes(15),
+            Timeout = TimeSpan.FromMinutes(4),
         };
 
-    private ToolCommand Enter(string script) =>
+    private ToolCommand Enter(string script, int minutes) =>
         Command("exec", "bash", "-eo", "pipefail", "-c", script) with
         {
             WorkingDirectory = WorkingDirectory,
+            Timeout = TimeSpan.FromMinutes(minutes),
         };
+
+    private async Task<ToolResult> ExpectAsync(string script, int minutes, bool succeeds)
+    {
+        try
+        {
+            var result = await ToolProcess.RunAsync(Enter(script, minutes), CancellationToken.None);
+            var hasSucceeded = result.ExitCode == 0;
+            return hasSucceeded == succeeds ? result : throw new ToolFailedException(result.Describe());
+        }
+        catch (ToolFailedException e)
+        {
+            // The next test deletes the pods and their logs.
+            var pods = await ToolProcess.RunAsync(Enter(DescribePods, DefaultMinutes), CancellationToken.None);
+            throw new InvalidOperationException($"A script did not end as expected:\n{pods.StandardOutput}", e);
+        }
+    }
+
+    private async Task AddImageAsync(string tag, string executable)
+    {
+        var archive = await release.ShareFileAsync(
+            $"node-image-{tag}.tar",
+            path => ControlAsync("build", tag, executable, path)
+        );
+        await ControlAsync("import", archive);
+    }
 
     private async Task ControlAsync(params string[] arguments) =>
         await ToolProcess.RunSuccessfullyAsync(Command(arguments), CancellationToken.None);
@@ -126,7 +153,7 @@ public sealed class KubernetesNode(ReleaseBuild release) : IAsyncDisposable
         var charts = Directory.CreateDirectory(Path.Join(WorkingDirectory, "deploy", "helm")).FullName;
         if (Environment.GetEnvironmentVariable("BLEEPSTORE_TEST_KUBERNETES_SERVER") is { Length: > 0 } server)
         {
-            await ControlAsync("build", BuildInformation.Version.Split('+')[0], Path.GetFullPath(server));
+            await AddImageAsync(BuildInformation.Version.Split('+')[0], Path.GetFullPath(server));
             await ReleaseBuild.RunAsync(charts, [], "cp", "-R", HelmRelease.Chart, ".");
             return;
         }

@@ -78,6 +78,14 @@ public sealed class ReleaseBuild : IDisposable
             return _home.Value.Join(name);
         });
 
+    /// <summary>Creates a file once per test run, and returns its path. The callback gets that path.</summary>
+    public Task<string> ShareFileAsync(string name, Func<string, Task> create) => OnceAsync(name, async () =>
+        {
+            var path = _home.Value.Join(name);
+            await create(path);
+            return path;
+        });
+
     public void Dispose()
     {
         if (_home.IsValueCreated)

@@ -25,7 +25,9 @@ public sealed class LongestFirst : ITestCollectionOrderer
     [
         .. new[]
         {
-            typeof(RunningChartTests),
+            typeof(ChartRolloutTests),
+            typeof(ChartFailureTests),
+            typeof(ChartStorageTests),
             typeof(OpenTofuTests),
             typeof(ClientTests),
             typeof(ClusterFormatTests),

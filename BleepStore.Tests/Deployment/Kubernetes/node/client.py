@@ -4,7 +4,7 @@
     client.py load [reconnect]  writes and reads until the file "stop" exists, optionally with a new connection per request
     client.py verify            reads every object that was written
 
-It exits 1 if any request fails.
+It prints each failed request at once, gives up at the twentieth, and exits 1 if there was any.
 """
 import base64, hashlib, itertools, json, os, subprocess, sys, time, uuid
 import boto3, botocore.config
@@ -19,7 +19,7 @@ clients = [boto3.client(
     aws_access_key_id=base64.b64decode(secret["access-key"]).decode(), aws_secret_access_key=base64.b64decode(secret["secret-key"]).decode(),
     config=botocore.config.Config(retries={"total_max_attempts": 1}, s3={"addressing_style": "path"})) for _ in range(11)]
 turns = itertools.cycle(clients)
-failures = []
+failures = 0
 
 
 def body_of(key):
@@ -39,10 +39,14 @@ def write(key):
 
 
 def attempt(request, key):
+    global failures
     try:
         request(key)
     except Exception as error:
-        failures.append(f"{time.strftime('%T')} {request.__name__} {key}: {error!r}")
+        print(f"{time.strftime('%T')} {request.__name__} {key}: {error!r}", file=sys.stderr, flush=True)
+        failures += 1
+        if failures == 20:
+            sys.exit(1)
 
 
 def new_key(number):
@@ -66,8 +70,9 @@ elif sys.argv[1] == "load":
         number += 1
         if number == len(clients):
             open("loading", "w").close()
+        # At most 20 requests per second.
         time.sleep(0.1)
 else:
     for key in open("written").read().split():
         attempt(read, key)
-sys.exit("\n".join(failures) or 0)
+sys.exit(1 if failures else 0)

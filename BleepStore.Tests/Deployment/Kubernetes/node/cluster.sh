@@ -5,11 +5,11 @@
 #   cluster.sh prepare              once, with access to Debian and conda-forge: fetches the programs and builds the base image
 #   cluster.sh up                   starts an empty cluster
 #   cluster.sh import ARCHIVE       adds the images of an archive
-#   cluster.sh build TAG EXECUTABLE adds the image bleepstore:TAG, made from the directory of a server's executable
+#   cluster.sh build TAG EXE FILE   writes an archive of the image bleepstore:TAG, made from the directory of a server's executable
 #   cluster.sh exec COMMAND         runs kubectl, helm or a client on the node, where Services and their DNS names work
 #   cluster.sh down                 ends everything, and deletes the cluster and its volumes
 #
-#   K8S_CACHE   programs and images, kept between clusters
+#   K8S_CACHE   programs and images, shared by all clusters
 #   K8S_STATE   this cluster's state, and its logs in log/
 #
 # The cluster sees every file of the host as read-only, except K8S_STATE. It cannot see the host's processes, network or cgroups,
@@ -22,7 +22,8 @@ cache=$K8S_CACHE state=$K8S_STATE node=10.244.0.1 addons=$(dirname "$self")/addo
 export PATH=$cache/bin:$PATH:/usr/sbin:/sbin
 
 wait_for() {
-    for _ in $(seq 1200); do "$@" > /dev/null 2>&1 && return; sleep 0.25; done
+    local deadline=$((SECONDS + 180))
+    while ((SECONDS < deadline)); do "$@" > /dev/null 2>&1 && return; sleep 1; done
     echo "Timed out: $*. See $state/log." >&2; return 1
 }
 
@@ -32,7 +33,7 @@ check() {
     [ "$(id -u)" = 0 ] || unsupported "The Kubernetes node must run as root."
     [ -w /sys/fs/cgroup/memory ] || unsupported "The Kubernetes node needs a writable cgroup v1 hierarchy."
     [ -e /dev/loop-control ] || unsupported "The Kubernetes node needs loop devices."
-    for program in apt-get micromamba mmdebstrap gcc ip xtables-legacy-multi mkfs.ext4 openssl python3 nsenter pgrep; do
+    for program in apt-get micromamba mmdebstrap gcc ip xtables-legacy-multi mkfs.ext4 openssl python3 nsenter pgrep flock curl; do
         command -v $program > /dev/null || unsupported "The Kubernetes node needs $program."
     done
     unshare --net --mount --pid --cgroup --fork test -e /proc/sys/net/bridge/bridge-nf-call-iptables 2> /dev/null \
@@ -40,6 +41,7 @@ check() {
 }
 
 prepare() {
+    mkdir -p "$cache"; exec 9> "$cache/lock"; flock 9
     [ ! -e "$cache/base.tar" ] || return 0
     mkdir -p "$cache"/{bin,debs,net/usr/share/dotnet,pause}; cd "$cache"
     (cd debs; apt-get -qq download containerd runc containernetworking-plugins etcd-server; for deb in *.deb; do dpkg -x "$deb" ../debian; done)
@@ -64,7 +66,7 @@ up() {
     [ -e "$cache/base.tar" ] || { echo "Run '$0 prepare' first." >&2; exit 1; }
     [ ! -e "$state" ] || { echo "$state exists. Run '$0 down' first." >&2; exit 1; }
     mkdir -p "$state"/{log,tmp,volumes,var-lib,var-log,cni}
-    trap 'tail -n 3 "$state"/log/* >&2; down' EXIT
+    trap 'tail -n 5 "$state"/log/* | cut -c -300 >&2 || true; down' EXIT
 
     local name=k8s-$(md5sum <<< "$state" | cut -c1-8) controller path folder
     while IFS=: read -r _ controller path; do
@@ -180,7 +182,7 @@ _node() {
     python3 "$addons" image pause:1 "$cache/pause.tar" | ctr -n k8s.io images import -
     wait_for kubectl get --raw /readyz
     start kube-controller-manager --kubeconfig=kubeconfig --leader-elect=false --secure-port=0 --service-account-private-key-file=key.pem \
-        --root-ca-file=cert.pem --flex-volume-plugin-dir=/var/lib/kubelet/volume-plugins
+        --kube-api-qps=100 --kube-api-burst=100 --root-ca-file=cert.pem --flex-volume-plugin-dir=/var/lib/kubelet/volume-plugins
     start kube-scheduler --kubeconfig=kubeconfig --leader-elect=false --secure-port=0
     start kubelet --kubeconfig=kubeconfig --config=kubelet.yaml --node-ip=$node
     wait_for kubectl get node node
@@ -210,12 +212,13 @@ import() { run ctr -n k8s.io images import - < "$1"; }
 
 # The layout follows BleepStore.Api/Container.targets.
 build() {
-    mkdir -p "$state/image/app/data"
-    cp -a "$(dirname "$(realpath "$2")")"/. "$state/image/app"
-    cp -L "$cache/bin/etcd" "$state/image/app/etcd"
-    tar -cf "$state/app.tar" --owner=1654 --group=1654 -C "$state/image" app
-    python3 "$addons" image "bleepstore:$1" "$cache/base.tar" "$state/app.tar" | run ctr -n k8s.io images import -
-    rm -r "$state/image" "$state/app.tar"
+    local work=$3.parts
+    mkdir -p "$work/app/data"
+    cp -a "$(dirname "$(realpath "$2")")"/. "$work/app"
+    cp -L --remove-destination "$cache/bin/etcd" "$work/app/etcd"
+    tar -cf "$work/app.tar" --owner=1654 --group=1654 -C "$work" app
+    python3 "$addons" image "bleepstore:$1" "$cache/base.tar" "$work/app.tar" > "$3"
+    rm -r "$work"
 }
 
 down() {
