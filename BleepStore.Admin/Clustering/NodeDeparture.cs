@@ -81,7 +81,11 @@ internal sealed partial class NodeDeparture(
         [LoggerMessage(8733, LogLevel.Information, "Draining client connections, because this node is being removed")]
         public static partial void Departing(ILogger logger);
 
-        [LoggerMessage(8734, LogLevel.Warning, "Stopped draining client connections, because this node was not removed")]
+        [LoggerMessage(
+            8734,
+            LogLevel.Warning,
+            "Stopped draining client connections, because this node was not removed"
+        )]
         public static partial void Resumed(ILogger logger);
     }
 }

@@ -56,7 +56,9 @@ public sealed class ChartFailureTests(KubernetesNode node) : RunningChartTest(no
         await Node.RunAsync(
             $$"""
             kubectl rollout restart statefulset/bleepstore
-            while [[ $(kubectl get pod bleepstore-2 -o jsonpath='{.metadata.uid}') == {{original[2]}} ]]; do sleep 2; done
+            while [[ $(kubectl get pod bleepstore-2 -o jsonpath='{.metadata.uid}') == {{original[
+                2
+            ]}} ]]; do sleep 2; done
             until (( $(kubectl logs bleepstore-2 | grep -c 'Not ready until another node') > 2 )); do sleep 5; done
             """,
             minutes: 4

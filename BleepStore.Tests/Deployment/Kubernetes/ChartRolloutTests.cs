@@ -57,7 +57,9 @@ public sealed class ChartRolloutTests(KubernetesNode node) : RunningChartTest(no
     {
         await WriteValuesAsync(Cluster);
 
-        await Node.FailAsync($"{Upgrade} --install --set image.tag=missing,image.pullPolicy=Never --wait --timeout 10s");
+        await Node.FailAsync(
+            $"{Upgrade} --install --set image.tag=missing,image.pullPolicy=Never --wait --timeout 10s"
+        );
 
         await Node.RunAsync("kubectl wait --for=create pod/bleepstore-2");
     }

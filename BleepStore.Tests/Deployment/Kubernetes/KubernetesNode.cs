@@ -126,9 +126,8 @@ public sealed class KubernetesNode(ReleaseBuild release) : IAsyncDisposable
 
     private async Task AddImageAsync(string tag, string executable)
     {
-        var archive = await release.ShareFileAsync(
-            $"node-image-{tag}.tar",
-            path => ControlAsync("build", tag, executable, path)
+        var archive = await release.ShareFileAsync($"node-image-{tag}.tar", path =>
+            ControlAsync("build", tag, executable, path)
         );
         await ControlAsync("import", archive);
     }
