@@ -1,4 +1,6 @@
 using System.Net;
+using System.Text;
+using System.Text.Json;
 using BleepStore.S3.Pipeline;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -32,7 +34,7 @@ public sealed class NodeDepartureTests
             using var anonymous = await http.GetAsync("/", Token);
             anonymous.StatusCode.ShouldBe(HttpStatusCode.Forbidden);
             anonymous.Headers.ConnectionClose.ShouldBe(true);
-            (await InProcessCluster.GetStatusAsync(first))["nodes"]!.AsArray().Count.ShouldBe(3);
+            CountNodes(await first.RunSuccessfullyAsync("cluster", "status")).ShouldBe(3);
         }
         finally
         {
@@ -41,5 +43,12 @@ public sealed class NodeDepartureTests
 
         await removal;
         (await cluster.WaitForExitAsync(leaving)).ShouldContain("was removed from the cluster");
+    }
+
+    // Warnings can follow the JSON.
+    private static int CountNodes(string status)
+    {
+        var reader = new Utf8JsonReader(Encoding.UTF8.GetBytes(status));
+        return JsonElement.ParseValue(ref reader).GetProperty("nodes").GetArrayLength();
     }
 }
