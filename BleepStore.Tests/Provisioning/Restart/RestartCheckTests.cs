@@ -77,6 +77,7 @@ public sealed class RestartCheckTests : IAsyncDisposable
         var monitor = _bed.Server.Services.GetRequiredService<RestartMonitor>();
         var disks = _bed.Server.Services.GetRequiredService<LocalDiskSet>();
         var obstacle = _bed.PathOf("disk0", StorageRoot.NextIdentityFile);
+        File.Delete(obstacle);
 
         // A check that reads the disk sees that the obstacle is gone. Only the work that follows the start may cause such a check.
         await TestTimeout.UntilAsync(async () =>
