@@ -4,6 +4,8 @@ using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Maintenance.Snapshots;
 
@@ -15,6 +17,7 @@ internal sealed class RecoveryDisks(string? kept, Action<string> warn) : IDispos
     private readonly PhysicalFileSystem _files = new();
     private readonly List<StorageRoot> _roots = [];
     private readonly List<string> _directories = [];
+    private readonly HashSet<string> _tried = new(StringComparer.Ordinal);
     private readonly List<SegmentId> _segments = [];
     private readonly List<(SnapshotInfo Info, string Directory)> _snapshots = [];
 
@@ -52,6 +55,7 @@ internal sealed class RecoveryDisks(string? kept, Action<string> warn) : IDispos
             )
         )
         {
+            _tried.Add(disk);
             try
             {
                 _roots.Add(
@@ -94,6 +98,18 @@ internal sealed class RecoveryDisks(string? kept, Action<string> warn) : IDispos
                 .Where(disk => isInPlace || Present.ContainsKey(disk.Id))
                 .Select(disk => disk with { Path = Present.GetValueOrDefault(disk.Id, disk.Path) }),
         ];
+    }
+
+    /// <summary>Adds the disks that joined the pool after the last snapshot. Returns true if it found any.</summary>
+    /// <param name="map">The pool's map after the log was replayed.</param>
+    public bool AddJoined(PoolMap map)
+    {
+        var before = Present.Count;
+        var members = map
+            .Disks.Where(entry => entry is { IsGone: false, State: DiskState.Active or DiskState.Draining })
+            .Select(entry => new KnownDisk(entry.Id, entry.Path, entry.HasLegacyBlobs));
+        Add([.. Locate([.. members]).Select(disk => disk.Path).Where(path => !_tried.Contains(path))]);
+        return Present.Count > before;
     }
 
     public LogChain OpenLog(string storeId) => new(_files, _directories, _segments, storeId);

@@ -181,7 +181,13 @@ internal sealed class MetadataRecovery(
                 environment.Time,
                 warn
             );
-            if (await replay.TryPrepareAsync(info, directory, cancellationToken) is not var (result, map))
+            var prepared = await replay.TryPrepareAsync(info, directory, cancellationToken);
+            if (prepared is ({ Doubts.Count: > 0 }, { } replayed) && disks.AddJoined(replayed))
+            {
+                prepared = await replay.TryPrepareAsync(info, directory, cancellationToken);
+            }
+
+            if (prepared is not var (result, map))
             {
                 return null;
             }

@@ -215,6 +215,24 @@ public sealed class MetadataRestoreTests
         store.Pool.Status.Disks.Count(disk => disk.Status.IsOnline).ShouldBe(3);
     }
 
+    [Fact]
+    public async Task A_restore_finds_a_disk_that_was_added_after_the_last_snapshot()
+    {
+        await using var store = new PoolDeployment(disks: 2, "1+1");
+        await store.StartAsync();
+        await store.PauseSnapshotsAsync();
+        await store.RunAsync(ExitCodes.Success, "disk", "add", store.CreateDirectory("added"), "--force");
+        await store.PutAsync("key", 100);
+        await store.StopAsync(isClean: false);
+        Array.ForEach(Directory.GetFiles(store.Data, "metadata.db*"), File.Delete);
+
+        await store.RunAsync(ExitCodes.Success, "disk", "restore-metadata");
+
+        await store.StartAsync();
+        await store.ShouldHaveAsync("key");
+        store.Pool.Status.Disks.Count(disk => disk.Status.IsOnline).ShouldBe(3);
+    }
+
     [Theory]
     [InlineData("sqlite", 1)]
     [InlineData("local", 1)]
