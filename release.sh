@@ -94,7 +94,7 @@ done
 
 echo "Building the chart and the NuGet packages of BleepStore $version"
 build_chart
-sdk pack BleepStore.sln "-p:PackageOutputPath=$output/" -p:WarnOnPackingNonPackableProject=false
+sdk pack BleepStore.sln "-p:PackageOutputPath=$output/"
 
 for runtime in $runtimes; do
     echo "Building the $runtime archive"

@@ -11,11 +11,34 @@ namespace BleepStore.Tests.Deployment.Packaging;
 [Release]
 public sealed class ReleasedPackageTests(ReleaseBuild release)
 {
+    private const string NewestAspire = "17.0.0";
+
+    private const string AspireApplication = """
+        using Microsoft.Extensions.DependencyInjection;
+        using Microsoft.Extensions.Hosting;
+
+        var builder = DistributedApplication.CreateBuilder(new DistributedApplicationOptions { DisableDashboard = true });
+        var store = builder.AddBleepStore("s3", secretKey: builder.AddParameter("secret", "a-long-enough-secret"));
+        var photos = store.AddBucket("photos").WithVersioning().WithSeedFolder(Directory.CreateDirectory("seed").FullName);
+        File.WriteAllText("seed/seeded.txt", "seeded");
+        await using var application = builder.Build();
+        await application.StartAsync();
+        await application.ResourceNotifications.WaitForResourceHealthyAsync("photos", WaitBehavior.StopOnResourceUnavailable);
+
+        var consumer = Host.CreateEmptyApplicationBuilder(null);
+        consumer.Configuration["ConnectionStrings:photos"] = await photos.Resource.ConnectionStringExpression.GetValueAsync(default);
+        consumer.AddBleepStoreClient("photos");
+        var client = consumer.Build().Services.GetRequiredService<Amazon.S3.IAmazonS3>();
+        await client.GetObjectMetadataAsync("photos", "seeded.txt");
+        """;
+
     private const string RoundTrip = """
         await client.PutObjectAsync(new() { BucketName = "photos", Key = "a.txt", ContentBody = "hello from " + args[0] });
         using var response = await client.GetObjectAsync("photos", "a.txt");
         Console.WriteLine(await new StreamReader(response.ResponseStream).ReadToEndAsync());
         """;
+
+    private static readonly string[] AspirePackages = ["BleepStore.Aspire.Hosting", "BleepStore.Aspire.Client"];
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -32,32 +55,28 @@ public sealed class ReleasedPackageTests(ReleaseBuild release)
         );
 
     [Fact]
-    public Task The_Aspire_packages_serve_a_request() =>
-        RunProgramAsync(
-            XDocument
-                .Load(RepositoryFiles.Absolute("BleepStore.AppHost/BleepStore.AppHost.csproj"))
-                .Root!.Attribute("Sdk")!
-                .Value,
-            ["BleepStore.Aspire.Hosting", "BleepStore.Aspire.Client"],
-            """
-            using Microsoft.Extensions.DependencyInjection;
-            using Microsoft.Extensions.Hosting;
+    public Task The_Aspire_packages_serve_a_request()
+    {
+        var appHost = XDocument.Load(RepositoryFiles.Absolute("BleepStore.AppHost/BleepStore.AppHost.csproj"));
+        return RunProgramAsync(appHost.Root!.Attribute("Sdk")!.Value, AspirePackages, AspireApplication);
+    }
 
-            var builder = DistributedApplication.CreateBuilder(new DistributedApplicationOptions { DisableDashboard = true });
-            var store = builder.AddBleepStore("s3", secretKey: builder.AddParameter("secret", "a-long-enough-secret"));
-            var photos = store.AddBucket("photos").WithVersioning().WithSeedFolder(Directory.CreateDirectory("seed").FullName);
-            File.WriteAllText("seed/seeded.txt", "seeded");
-            await using var application = builder.Build();
-            await application.StartAsync();
-            await application.ResourceNotifications.WaitForResourceHealthyAsync("photos", WaitBehavior.StopOnResourceUnavailable);
+    [Fact]
+    public async Task The_Aspire_packages_serve_a_request_under_the_newest_Aspire()
+    {
+        // This version's AppHost gets its orchestrator from the Aspire CLI.
+        using var home = new TemporaryDirectory();
+        await RunSdkAsync(home.Path, "tool", "install", $"Aspire.Cli@{NewestAspire}", "--tool-path", home.Path);
 
-            var consumer = Host.CreateEmptyApplicationBuilder(null);
-            consumer.Configuration["ConnectionStrings:photos"] = await photos.Resource.ConnectionStringExpression.GetValueAsync(default);
-            consumer.AddBleepStoreClient("photos");
-            var client = consumer.Build().Services.GetRequiredService<Amazon.S3.IAmazonS3>();
-            await client.GetObjectMetadataAsync("photos", "seeded.txt");
-            """
+        await RunProgramAsync(
+            $"Aspire.AppHost.Sdk/{NewestAspire}",
+            AspirePackages,
+            AspireApplication,
+            ("PATH", home.Path + Path.PathSeparator + Environment.GetEnvironmentVariable("PATH")),
+            ("ASPIRE_HOME", home.Join("state")),
+            ("ASPIRE_CLI_TELEMETRY_OPTOUT", "true")
         );
+    }
 
     [Fact]
     public async Task The_native_binary_serves_a_request()
@@ -90,7 +109,12 @@ public sealed class ReleasedPackageTests(ReleaseBuild release)
     private static Task<string> RunSdkAsync(string directory, params string[] arguments) =>
         ReleaseBuild.RunAsync(directory, [], "dotnet", arguments);
 
-    private async Task RunProgramAsync(string sdk, string[] packages, string createClient)
+    private async Task RunProgramAsync(
+        string sdk,
+        string[] packages,
+        string createClient,
+        params (string Name, string Value)[] variables
+    )
     {
         using var project = new TemporaryDirectory();
         var references = packages.Select(package =>
@@ -119,6 +143,9 @@ public sealed class ReleasedPackageTests(ReleaseBuild release)
         );
         await File.WriteAllTextAsync(project.Join("Program.cs"), createClient + "\n" + RoundTrip, Token);
 
-        (await RunSdkAsync(project.Path, "run", "--", packages[0])).ShouldContain("hello from " + packages[0]);
+        // "dotnet run" can hand an AppHost to the Aspire CLI, which hides its output.
+        await ReleaseBuild.RunAsync(project.Path, variables, "dotnet", "build", "--output", "out");
+        var output = await ReleaseBuild.RunAsync(project.Path, variables, "dotnet", "out/User.dll", packages[0]);
+        output.ShouldContain("hello from " + packages[0]);
     }
 }
