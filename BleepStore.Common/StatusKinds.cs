@@ -374,7 +374,7 @@ internal static class StatusKinds
     public static readonly StatusKind DiskFull = Define(
         "disk_full",
         Error,
-        Read("Add a disk, or delete objects.", "docs/operate/disks.md#add-a-disk"),
+        Read("Add a disk, delete objects, or lower the reserve, storage.min_free.", "docs/operate/disks.md#add-a-disk"),
         check: "disks"
     );
     public static readonly StatusKind DiskUnusable = Define(

@@ -38,7 +38,7 @@ internal static class ClaimText
         }
         else if (report.AdoptsBackups)
         {
-            yield return "After the claim, a backup adopts the snapshots that its target has from before the copy, and --keep can remove them.";
+            yield return "After the claim, a backup adopts any snapshots that its target has from before the copy, and --keep can remove them.";
         }
 
         yield return Choose(

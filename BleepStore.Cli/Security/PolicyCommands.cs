@@ -68,7 +68,7 @@ internal sealed class PolicyCommands(CommandBuilder cli)
             var values = result.Assumed.Select(assumed =>
                 assumed.Value is null ? $"no {assumed.Key}" : $"{assumed.Key}={assumed.Value}"
             );
-            yield return $"The result depends on the request. This check assumed {string.Join(", ", values)}. Set other values with --context KEY=VALUE.";
+            yield return $"The result may depend on the request. This check assumed {string.Join(", ", values)}. Set other values with --context KEY=VALUE.";
         }
     }
 

@@ -23,7 +23,6 @@ public sealed class GuideTests
     {
         TestRequirement.Program("curl", "Debian's curl");
         using var directory = new TemporaryDirectory();
-        File.Copy(RepositoryFiles.Absolute("LICENSE"), directory.Join("LICENSE"));
 
         await RunAsync(directory, Pages, string.Concat(Pages.SelectMany(page => Guide.ListBlocks(page, "yaml"))));
     }

@@ -22,7 +22,7 @@ function describe({ allowed, cause, notes, assumed }) {
     h('p', {}, allowed ? badge('Allowed', 'good') : badge('Denied', 'bad'), ' ', cause),
     notes.map(note => h('p', { class: 'soft' }, note)),
     values.length > 0 &&
-      h('p', { class: 'soft' }, `The result depends on the request. This check assumed ${values.join(', ')}.`),
+      h('p', { class: 'soft' }, `The result may depend on the request. This check assumed ${values.join(', ')}.`),
   ];
 }
 
