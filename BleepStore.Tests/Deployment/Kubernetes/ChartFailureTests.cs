@@ -33,6 +33,7 @@ public sealed class ChartFailureTests(KubernetesNode node) : RunningChartTest(no
 
         (await ListPodIdsAsync())[..2].ShouldBe(original[..2]);
         await ShouldServeAsync();
+        await Node.RunAsync("helm test bleepstore", minutes: 5);
     }
 
     [Fact]
@@ -53,12 +54,11 @@ public sealed class ChartFailureTests(KubernetesNode node) : RunningChartTest(no
         (await ListPodIdsAsync()).ShouldBe(original);
 
         // This bypasses the chart's check. The third message comes after the time in which a cold start would have ended the wait.
+        var last = original[2];
         await Node.RunAsync(
             $$"""
             kubectl rollout restart statefulset/bleepstore
-            while [[ $(kubectl get pod bleepstore-2 -o jsonpath='{.metadata.uid}') == {{original[
-                2
-            ]}} ]]; do sleep 2; done
+            while [[ $(kubectl get pod bleepstore-2 -o jsonpath='{.metadata.uid}') == {{last}} ]]; do sleep 2; done
             until (( $(kubectl logs bleepstore-2 | grep -c 'Not ready until another node') > 2 )); do sleep 5; done
             """,
             minutes: 4

@@ -53,6 +53,27 @@ public sealed class ChartRolloutTests(KubernetesNode node) : RunningChartTest(no
     }
 
     [Fact]
+    public async Task Every_pod_is_evicted_as_soon_as_the_budget_allows_without_a_failed_request()
+    {
+        const string Evictions = """
+            for pod in bleepstore-{0,1,2}; do
+              echo '{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "'$pod'"}}' > eviction.json
+              uid=$(kubectl get pod $pod -o jsonpath='{.metadata.uid}')
+              until kubectl create --raw /api/v1/namespaces/default/pods/$pod/eviction -f eviction.json; do sleep 2; done
+            done
+            while [[ $(kubectl get pod $pod -o jsonpath='{.metadata.uid}') == "$uid" ]]; do sleep 2; done
+            kubectl rollout status statefulset/bleepstore
+            """;
+        await InstallAsync(Cluster);
+        var original = await ListPodIdsAsync();
+
+        await UnderLoadAsync(() => Node.RunAsync(Evictions, minutes: 8));
+
+        (await ListPodIdsAsync()).Intersect(original, StringComparer.Ordinal).ShouldBeEmpty();
+        await ShouldServeAsync();
+    }
+
+    [Fact]
     public async Task Helm_fails_if_the_pods_of_a_cluster_cannot_start()
     {
         await WriteValuesAsync(Cluster);

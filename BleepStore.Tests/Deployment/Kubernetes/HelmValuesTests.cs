@@ -151,6 +151,18 @@ public sealed class HelmValuesTests(KubernetesApi api) : IClassFixture<Kubernete
         rendered.ShouldNotContain(absent, Case.Sensitive);
     }
 
+    [Theory]
+    [InlineData("podLabels: {team: storage}", "team: storage")]
+    [InlineData("config: {server: {region: eu-west-1}}", "BLEEPSTORE__SERVER__REGION, value: \"eu-west-1\"")]
+    public async Task The_test_pod_has_the_labels_and_the_region_of_the_servers(string values, string expected)
+    {
+        const string Only = "--show-only=templates/tests/status.yaml";
+
+        var rendered = await api.HelmAsync(values, "template", HelmRelease.Name, HelmRelease.Chart, "--values=-", Only);
+
+        rendered.ShouldContain(expected, Case.Sensitive);
+    }
+
     [Fact]
     public async Task OpenShift_assigns_the_user_and_groups()
     {

@@ -1,7 +1,8 @@
 {{- if not (include "bleepstore.isOldImage" .) }}
 {{- $name := include "bleepstore.fullname" . }}
 {{- $scheme := include "bleepstore.scheme" . }}
-{{- $tls := dig "server" "tls" (dict) (include "bleepstore.config" . | fromYaml) }}
+{{- $config := include "bleepstore.config" . | fromYaml }}
+{{- $tls := dig "server" "tls" (dict) $config }}
 {{- $secrets := list }}
 {{- if $tls.cert }}
   {{- $secrets = include "bleepstore.mountedSecrets" . | fromYamlArray }}
@@ -12,7 +13,9 @@ metadata:
   name: {{ $name }}-test
   namespace: {{ .Release.Namespace | quote }}
   labels:
-    {{- include "bleepstore.testLabels" . | nindent 4 }}
+    {{- /* An admission policy may require the labels. The pods' annotations are left out, because an injected sidecar would never exit. */}}
+    {{- $labels := omit (.Values.podLabels | default dict) "app.kubernetes.io/instance" }}
+    {{- merge (include "bleepstore.testLabels" . | fromYaml) $labels | toYaml | nindent 4 }}
   annotations:
     helm.sh/hook: test
     # A failed pod stays, so that its log can be read.
@@ -42,13 +45,14 @@ spec:
         - -ec
         - |
           bleepstore status --url "$ADMIN_URL" --wait --timeout 3m > /dev/null
-          bleepstore health --url "$S3_URL"
+          check() { bleepstore health --url "$S3_URL" && bleepstore status --url "$ADMIN_URL"; }
           # A job that failed while a pod restarted counts as a problem until its next attempt.
+          # After a reinstallation, DNS can also return a Service's previous address for 30 seconds.
           for pause in 5 10 20; do
-            if bleepstore status --url "$ADMIN_URL"; then exit 0; fi
+            if check; then exit 0; fi
             sleep "$pause"
           done
-          bleepstore status --url "$ADMIN_URL"
+          check
       env:
         - {name: S3_URL, value: "{{ $scheme }}://{{ $name }}:{{ .Values.ports.s3 }}"}
         - {name: ADMIN_URL, value: "{{ $scheme }}://{{ $name }}-console:{{ .Values.ports.console }}"}
@@ -56,6 +60,10 @@ spec:
         # The commands trust the certificate in this file.
         - {name: BLEEPSTORE__SERVER__TLS__CERT, value: {{ quote $tls.cert }}}
         - {name: BLEEPSTORE__SERVER__TLS__KEY, value: {{ $tls.key | default "" | quote }}}
+        {{- end }}
+        {{- with dig "server" "region" "" $config }}
+        # Without an admin token, the commands sign their requests for this region.
+        - {name: BLEEPSTORE__SERVER__REGION, value: {{ quote . }}}
         {{- end }}
         {{- include "bleepstore.credentials" . | nindent 8 }}
       resources:
