@@ -19,6 +19,9 @@ internal sealed record CheckPlan(string Name, bool MayRepair, bool IsDeep, Scrub
     /// <summary>True if the check must cover the whole store to succeed. The older commands cover less, and keep their exit codes.</summary>
     public bool IsComplete => Name == Check;
 
+    /// <summary>True if the rate was given. It then overrides a running server's own, even if it is 0.</summary>
+    public bool HasRate { get; init; }
+
     /// <summary>Whether to compare the metadata with the object data.</summary>
     public bool ComparesMetadata => Name != ScrubName;
 }
@@ -85,6 +88,6 @@ internal sealed class CheckOptions
         }
 
         var scrub = new ScrubSettings(rate, parsed.GetValue(_checksums), ReadsTiers: parsed.GetValue(_tiers));
-        return new CheckPlan(command, parsed.GetValue(_repair), isDeep, scrub);
+        return new CheckPlan(command, parsed.GetValue(_repair), isDeep, scrub) { HasRate = text is not null };
     }
 }

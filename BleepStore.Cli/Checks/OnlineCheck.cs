@@ -141,9 +141,7 @@ internal sealed class OnlineCheck(CommandBuilder cli, CheckPlan plan, CheckResul
         // A resumed scrub would report "no damage found" for data that it did not read. Without --rate, scrub.rate protects the clients.
         var query = plan.Scrub.WithChecksums ? "?restart=true&checksums=true" : "?restart=true";
         query += plan.Scrub.ReadsTiers ? "&tiers=true" : "";
-        query += plan.Scrub.BytesPerSecond is > 0 and var rate
-            ? string.Create(CultureInfo.InvariantCulture, $"&rate={rate}")
-            : "";
+        query += plan.HasRate ? string.Create(CultureInfo.InvariantCulture, $"&rate={plan.Scrub.BytesPerSecond}") : "";
         var job = new RemoteJob("scrub", query + OfflineQuery)
         {
             Name = node is null ? plan.Name : $"node {node}",

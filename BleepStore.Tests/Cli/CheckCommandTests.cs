@@ -35,6 +35,18 @@ public sealed class CheckCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task A_rate_of_zero_lifts_the_limit_of_a_running_server()
+    {
+        await _bed.ServeOneObjectAsync();
+        await using var server = await _bed.StartAsync(options => options.Set("scrub.rate", "1"));
+
+        var checking = RunAsync(server, "check", "--deep", "--rate", "0");
+
+        await TestTimeout.UntilAsync(() => checking.IsCompleted);
+        (await checking).ExitCode.ShouldBe(0);
+    }
+
+    [Fact]
     public async Task Damage_that_both_passes_find_is_reported_once()
     {
         var file = await _bed.ServeOneObjectAsync();
