@@ -12,8 +12,15 @@ internal sealed class RotatingSink : IConnectedSink
         _sinks = new RotatingClient<IEventSink>(secret, value => create(settings.WithSecrets(value)));
 
     /// <summary>Creates a sink that follows the files of its secrets, if it has any.</summary>
-    public static IEventSink Create(SinkSettings settings, Func<SinkSettings, IEventSink> create) =>
-        settings.Secret is { IsFixed: false } secret ? new RotatingSink(secret, settings, create) : create(settings);
+    public static IEventSink Create(SinkSettings settings, Func<SinkSettings, IEventSink> create)
+    {
+        if (settings.Secret is { IsFixed: false } secret)
+        {
+            return new RotatingSink(secret, settings, create);
+        }
+
+        return create(settings);
+    }
 
     public async Task PublishAsync(EventMessage message, CancellationToken cancellationToken) =>
         await _sinks.LogInAsync(
