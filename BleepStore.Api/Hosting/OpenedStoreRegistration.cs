@@ -20,7 +20,6 @@ using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Requests;
 using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
-using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Tiers;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
@@ -58,10 +57,6 @@ internal static class OpenedStoreRegistration
         {
             services.AddSingleton(pool);
             services.AddSingleton(disks);
-        }
-        else if (store.Storage.Primary() is SingleDisk disk)
-        {
-            services.AddSingleton(disk);
         }
 
         var directory = options.Server.IsReadOnly

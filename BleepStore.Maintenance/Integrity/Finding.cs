@@ -127,6 +127,9 @@ internal sealed record Finding(
     bool IsRepaired = false
 )
 {
+    /// <summary>True if the blob was unreadable because its storage is unavailable. Its data may be intact.</summary>
+    public bool IsOutage { get; init; }
+
     /// <summary>True if user data is lost, corrupt or at risk. False for repaired findings and unreferenced blobs.</summary>
     public bool IsCorruption => !IsRepaired && Kind != FindingKind.BlobOrphan;
 

@@ -27,7 +27,6 @@ internal sealed partial class IntegrityChecks : IHealthCondition
     private readonly PoolObjectStorage? _pool;
     private readonly StorageTiers _tiers;
     private readonly ClientTraffic? _clients;
-    private readonly SingleDisk? _disk;
     private volatile bool _isShuttingDown;
     private long _errorsAtScrubStart;
     private long _clearedErrors;
@@ -44,12 +43,10 @@ internal sealed partial class IntegrityChecks : IHealthCondition
         ScrubProgress? progress = null,
         PoolObjectStorage? pool = null,
         StorageTiers? tiers = null,
-        ClientTraffic? clients = null,
-        SingleDisk? disk = null
+        ClientTraffic? clients = null
     )
     {
         _clients = clients;
-        _disk = disk;
         Progress = progress ?? new ScrubProgress(path: null, time);
         _pool = pool;
         _tiers = tiers ?? StorageTiers.None;
@@ -130,8 +127,8 @@ internal sealed partial class IntegrityChecks : IHealthCondition
                         InlineAfter = fromStart ? null : Progress.InlineAfter,
                         OnInlineCheckpoint = Progress.AdvanceInline,
                         Tiers = _tiers,
-                        Disk = _disk,
-                        IsSuspect = _corruption.Includes,
+                        StopsAtOutage = true,
+                        IsSuspect = blob => _corruption.Includes(blob) || Progress.IsSuspect(blob),
                         LeavesTiers = leavesTiers,
                         OmitsOfflineDisks = omitsOfflineDisks,
                     },
@@ -185,6 +182,10 @@ internal sealed partial class IntegrityChecks : IHealthCondition
         {
             _errorsAtScrubStart = Errors;
             Progress.Reset();
+        }
+        else if (Progress.IsPassFaulty)
+        {
+            run.AddLimitation("this scrub found damage before it was interrupted, which only the log lists");
         }
 
         var owned = ListOwnedTiers(!settings.IsResumed && readsTiers);
@@ -242,12 +243,12 @@ internal sealed partial class IntegrityChecks : IHealthCondition
 
     private void OnFinding(Finding finding, CorruptionSource source)
     {
-        if (finding is { IsDataError: true, IsRepaired: false })
+        if (finding is { IsDataError: true, IsRepaired: false, IsOutage: false })
         {
             _corruption.Add(source, finding.Blob);
             if (source == CorruptionSource.Scrub)
             {
-                Progress.RecordError();
+                Progress.RecordError(finding.Blob);
             }
         }
 

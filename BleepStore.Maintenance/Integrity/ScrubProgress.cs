@@ -51,13 +51,25 @@ internal sealed partial class ScrubProgress
     /// <summary>True if a scrub has found corrupt or missing data, and no complete scrub has been clean since.</summary>
     public bool HasErrors => _state.HasErrors;
 
+    /// <summary>True if the unfinished or last scrub has found corrupt or missing data.</summary>
+    public bool IsPassFaulty => _state.IsPassFaulty;
+
+    /// <summary>Returns true for the first blobs that caused <see cref="HasErrors"/>. A clean scrub must have read them, even in a tier.</summary>
+    public bool IsSuspect(BlobId blob) => _state.Suspects?.Contains(blob.ToString(), StringComparer.Ordinal) == true;
+
     public void Advance(UInt128 blob) => Update(_state with { After = new BlobId(blob).ToString(), IsRunning = true });
 
     public void AdvanceInline(InlinePosition position) => Update(_state with { Inline = position, IsRunning = true });
 
     /// <summary>Sets <see cref="HasErrors"/>. The scrub will not read that data again when it resumes.</summary>
-    public void RecordError()
+    public void RecordError(BlobId? blob)
     {
+        var suspects = _state.Suspects ?? [];
+        if (blob is { } id && suspects.Length < CheckRun.MaxRetainedFindings && !IsSuspect(id))
+        {
+            _state = _state with { Suspects = [.. suspects, id.ToString()] };
+        }
+
         if (!_state.IsPassFaulty)
         {
             _state = _state with { HasErrors = true, IsPassFaulty = true };
@@ -66,7 +78,13 @@ internal sealed partial class ScrubProgress
     }
 
     /// <summary>Clears <see cref="HasErrors"/>, unless the scrub that has just completed found an error, even before a restart.</summary>
-    public void ClearErrorsIfClean() => _state = _state with { HasErrors = _state.IsPassFaulty };
+    public void ClearErrorsIfClean()
+    {
+        if (!IsPassFaulty)
+        {
+            _state = _state with { HasErrors = false, Suspects = null };
+        }
+    }
 
     /// <summary>Forgets the position.</summary>
     public void Reset() => _state = _state with { After = null, Inline = null, IsPassFaulty = false };
@@ -125,7 +143,8 @@ internal sealed partial class ScrubProgress
         InlinePosition? Inline = null,
         bool IsRunning = false,
         bool HasErrors = false,
-        bool IsPassFaulty = false
+        bool IsPassFaulty = false,
+        string[]? Suspects = null
     );
 
     [JsonSerializable(typeof(State))]

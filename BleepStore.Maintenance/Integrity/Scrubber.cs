@@ -6,7 +6,6 @@ using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
-using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Maintenance.Integrity;
@@ -27,8 +26,8 @@ internal sealed record ScrubSettings(
 {
     public StorageTiers Tiers { get; init; } = StorageTiers.None;
 
-    /// <summary>The primary storage, if it is one directory. The scrub fails while that disk is absent, instead of reporting its blobs.</summary>
-    public SingleDisk? Disk { get; init; }
+    /// <summary>True to fail at a blob whose storage is unavailable, so that a later scrub resumes there. Otherwise, the blob is reported.</summary>
+    public bool StopsAtOutage { get; init; }
 
     /// <summary>The object after which the scrub of the inline bodies resumes, or null to start from the beginning.</summary>
     public InlinePosition? InlineAfter { get; init; }
@@ -86,7 +85,6 @@ internal sealed class Scrubber(
         var tiers = new TierReads(settings.Tiers, settings.ReadsTiers, settings.IsSuspect);
         var probe = new SegmentProbe(reader.WithInlineBodiesFrom(readAhead.FindInlineBodyAsync), throttle, tiers);
         var expected = (await metadata.CountAllAsync(cancellationToken)).Bytes;
-        run.AddLimitation(settings.OmitsOfflineDisks ? null : _shards?.FindLimitation());
         run.Begin("bytes", settings.IsResumed ? 0 : expected);
 
         // The repair of one blob also repairs and reports its links, whose shards may have been read already.
@@ -97,9 +95,7 @@ internal sealed class Scrubber(
             {
                 repairedLinks.Clear();
                 var pooled = ListInPrimaryStorage(batch.Select(static blob => blob.Segment));
-                await using var queue = _shards is null
-                    ? null
-                    : new ShardScrubQueue(_shards, pooled, throttle, cancellationToken);
+                await using var queue = _shards?.OpenQueue(pooled, throttle, cancellationToken);
                 foreach (var (owner, owned) in batch)
                 {
                     cancellationToken.ThrowIfCancellationRequested();
@@ -113,6 +109,7 @@ internal sealed class Scrubber(
             }
         }
 
+        run.AddLimitation(settings.OmitsOfflineDisks ? null : _shards?.FindLimitation());
         var scanner = new StoreScanner(metadata, readers, readAhead);
         await new InlineScrub(metadata, scanner, probe, settings, run).RunAsync(cancellationToken);
         tiers.Finish(run, reportsUnread: !settings.LeavesTiers);
@@ -143,9 +140,9 @@ internal sealed class Scrubber(
                 error = await JoinedDigests.FindErrorAsync(reader, owned, throttle, cancellationToken);
             }
 
-            if (error is not null && owned.Segment.Tier is null)
+            if (error is { IsOutage: true } outage && settings.StopsAtOutage)
             {
-                settings.Disk?.RequirePresent();
+                throw new StorageUnavailableException(outage.Detail);
             }
 
             // If verification fails, confirm that the blob is still in use, because a client may have just deleted or replaced it.
@@ -158,7 +155,7 @@ internal sealed class Scrubber(
             )
             {
                 var location = await owners.LocateAsync(owner, owned, cancellationToken);
-                run.Report(new Finding(fault.Kind, location, fault.Detail, id, fault.IsRepaired));
+                run.Report(fault.ToFinding(location, id));
                 await ReportLinksAsync(fault, segments, owners, run, cancellationToken);
                 repairedLinks.UnionWith(fault.RepairedLinks ?? []);
             }

@@ -78,9 +78,9 @@ internal sealed class SegmentCheck(FsckScope scope)
             );
         }
 
-        if (fault is { } found)
+        if (fault is { } found && await subject.IsCurrentAsync())
         {
-            await subject.ReportAsync(scope.Run, found.Kind, found.Detail, new BlobId(segment.BlobId));
+            scope.Run.Report(found.ToFinding(subject.Location, new BlobId(segment.BlobId)));
         }
     }
 

@@ -16,6 +16,12 @@ internal readonly record struct SegmentError(FindingKind Kind, string Detail, bo
 {
     /// <summary>The other blobs that shared the damaged data, and were repaired too.</summary>
     public IReadOnlyList<BlobId>? RepairedLinks { get; init; }
+
+    /// <inheritdoc cref="Finding.IsOutage"/>
+    public bool IsOutage { get; init; }
+
+    public Finding ToFinding(ObjectLocation location, BlobId blob) =>
+        new(Kind, location, Detail, blob, IsRepaired) { IsOutage = IsOutage };
 }
 
 /// <summary>
@@ -138,10 +144,6 @@ internal sealed class SegmentProbe(ObjectReader reader, BandwidthLimiter throttl
                         : null
                 );
         }
-        catch (BlobCorruptException e)
-        {
-            return new SegmentError(e.IsAbsent ? FindingKind.BlobMissing : FindingKind.BlobDamaged, e.Detail);
-        }
         catch (InvalidDataException e)
         {
             return new SegmentError(FindingKind.RecordInconsistent, e.Message);
@@ -151,8 +153,27 @@ internal sealed class SegmentProbe(ObjectReader reader, BandwidthLimiter throttl
                 && (e is not StorageUnavailableException || segment.Tier is null)
             )
         {
-            return new SegmentError(FindingKind.BlobUnreadable, e.Message);
+            return await ExplainAsync(segment, e, cancellationToken);
         }
+    }
+
+    private async ValueTask<SegmentError> ExplainAsync(Segment segment, Exception error, CancellationToken token)
+    {
+        if (segment is { Kind: SegmentKind.Blob, Tier: null })
+        {
+            var blob = ContentWriter.ToBlob(segment);
+            if (await StorageOutage.FindAsync(reader.PrimaryStorage, blob, error, token) is { } outage)
+            {
+                return new SegmentError(FindingKind.BlobUnreadable, outage) { IsOutage = true };
+            }
+        }
+
+        return error switch
+        {
+            BlobCorruptException { IsAbsent: true } e => new SegmentError(FindingKind.BlobMissing, e.Detail),
+            BlobCorruptException e => new SegmentError(FindingKind.BlobDamaged, e.Detail),
+            _ => new SegmentError(FindingKind.BlobUnreadable, error.Message),
+        };
     }
 
     private async ValueTask<DataKey?> FindKeyAsync(

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using BleepStore.Common;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
@@ -19,6 +21,8 @@ internal sealed class ShardScrub(PoolObjectStorage pool)
 {
     private const int RepairAttempts = 2;
     private const string ReadOnlyAdvice = "; the object is readable, and a scrub on a writable server repairs it";
+
+    private readonly ConcurrentDictionary<DiskId, string> _skippedDisks = new();
 
     /// <summary>Returns false for a blob that only other cluster nodes can verify.</summary>
     public bool Covers(StoredBlob blob) => pool.Context.DiskSet.Nodes.Length == 1 || pool.HasLocalShard(blob);
@@ -43,16 +47,13 @@ internal sealed class ShardScrub(PoolObjectStorage pool)
             )
             : null;
 
-    /// <summary>Returns a message that lists this node's offline disks, or null if all its disks are online.</summary>
-    public string? FindLimitation() =>
-        pool
-            .Context.Layout.Disks.OfType<ILocalDisk>()
-            .Where(disk => !disk.Status.IsOnline)
-            .Select(disk => disk.Status.Path)
-            .ToList()
-            is { Count: > 0 } offline
-            ? $"the shards on offline disks are not verified: {string.Join(", ", offline)}"
-            : null;
+    /// <summary>Names this node's disks that are offline, or were during any <see cref="VerifyAsync"/>. Returns null if there are none.</summary>
+    public string? FindLimitation()
+    {
+        NoteOfflineDisks();
+        var paths = string.Join(", ", _skippedDisks.Values.Order(StringComparer.Ordinal));
+        return _skippedDisks.IsEmpty ? null : $"the shards on offline disks are not verified: {paths}";
+    }
 
     /// <summary>Names the offline disks of all nodes that this process can reach. Reads work around them, so no finding reveals them.</summary>
     public string[] ListOfflineDisks()
@@ -80,12 +81,21 @@ internal sealed class ShardScrub(PoolObjectStorage pool)
         }
     }
 
+    /// <summary>Returns a queue that verifies the blobs on all disks at once.</summary>
+    public ShardScrubQueue OpenQueue(
+        IEnumerable<StoredBlob> blobs,
+        BandwidthLimiter throttle,
+        CancellationToken cancellationToken
+    ) => new(this, blobs, throttle, cancellationToken);
+
     /// <summary>Reads a blob's shards on this node, and queues the damaged ones for repair.</summary>
     public async Task<ShardVerdict> VerifyAsync(StoredBlob blob, CancellationToken cancellationToken)
     {
         try
         {
+            NoteOfflineDisks();
             var (bytes, damaged) = await pool.Verifier.VerifyAsync(blob, cancellationToken);
+            NoteOfflineDisks();
             var layout = pool.Context.Layout;
             var mayBeLost = blob.Backend == pool.Name ? layout.MarginOf(layout.PlacementOf(blob)) < 0 : bytes == 0;
             return new ShardVerdict(damaged, IsInDoubt: damaged > 0 || mayBeLost);
@@ -167,6 +177,17 @@ internal sealed class ShardScrub(PoolObjectStorage pool)
         catch (BlobCorruptException)
         {
             return false;
+        }
+    }
+
+    private void NoteOfflineDisks()
+    {
+        foreach (var disk in pool.Context.Layout.Disks)
+        {
+            if (disk is ILocalDisk { Status: { IsOnline: false } status })
+            {
+                _skippedDisks[disk.Id] = status.Path;
+            }
         }
     }
 

@@ -23,6 +23,8 @@ internal sealed class ObjectReader(
 
     private Func<UInt128, CancellationToken, ValueTask<ReadOnlyMemory<byte>?>>? _findInlineBody;
 
+    public IObjectStorage PrimaryStorage => storage.Primary();
+
     /// <summary>
     /// Returns a reader that calls <paramref name="find"/> to get inline data instead of querying the metadata store. This lets the caller
     /// load inline data in batches.

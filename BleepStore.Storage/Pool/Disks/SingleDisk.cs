@@ -33,12 +33,23 @@ internal sealed class SingleDisk(LocalObjectStorage storage, StorageRoot root, D
 
     public long? FreeBytes => storage.FreeBytes;
 
-    public ValueTask<StoredBlob> WriteAsync(
+    public async ValueTask<StoredBlob> WriteAsync(
         BlobAddress address,
         Stream content,
         long? length,
         CancellationToken cancellationToken
-    ) => storage.WriteAsync(address, content, length, cancellationToken);
+    )
+    {
+        try
+        {
+            return await storage.WriteAsync(address, content, length, cancellationToken);
+        }
+        catch (IOException e) when (e is DirectoryNotFoundException or FileNotFoundException)
+        {
+            await root.Calls.RunAsync(RequirePresent);
+            throw;
+        }
+    }
 
     public async ValueTask<Stream?> OpenAsync(
         StoredBlob blob,

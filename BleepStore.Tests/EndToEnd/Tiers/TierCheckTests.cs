@@ -145,6 +145,9 @@ public sealed class TierCheckTests
         await site.Store.RunSuccessfullyAsync("backup", site.Backups);
         File.Delete(site.TierFiles.ShouldHaveSingleItem());
         (await site.Bucket.SendAsync("GET", "lost")).Status.ShouldBe(HttpStatusCode.InternalServerError);
+        (await site.FailAsync("scrub", "--online")).ShouldContain("blob-missing: files/lost");
+        await site.Store.StopAsync();
+        await site.Store.StartAsync();
         var checks = site.Store.Server.Services.GetRequiredService<IntegrityChecks>();
 
         (await site.FailAsync("scrub", "--online")).ShouldContain("blob-missing: files/lost");

@@ -131,6 +131,7 @@ public sealed class DefaultScrubTests : IDisposable
 
         checks.LastScrubbed.ShouldNotBeNull();
         checks.ListFindings().ShouldHaveSingleItem();
+        checks.Scrub.Run!.Limitation.ShouldNotBeNull().ShouldContain("found damage before");
 
         await IntegrityFixture.PutAsync(server.Client, "lost");
         checks.TryStartScrub(bytesPerSecond: 0, withChecksums: false, fromStart: true).ShouldNotBeNull();
@@ -174,6 +175,12 @@ public sealed class DefaultScrubTests : IDisposable
         unmounted.Failure.ShouldNotBeNull().ShouldContain("mounted");
         checks.ListFindings().ShouldBeEmpty();
         checks.LastScrubbed.ShouldBeNull();
+
+        var comparison = checks.TryStartFsck().ShouldNotBeNull();
+        await checks.Fsck.Completion;
+
+        comparison.Findings().ShouldHaveSingleItem().Kind.ShouldBe(FindingKind.BlobUnreadable);
+        checks.ListFindings().ShouldBeEmpty();
 
         Directory.Delete(_bed.Objects, recursive: true);
         Directory.Move(_bed.Objects + ".away", _bed.Objects);

@@ -1,6 +1,7 @@
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.S3.Content.Reading;
+using BleepStore.Storage;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool.Repair;
 
@@ -65,6 +66,34 @@ public sealed class ParallelScrubTests : PoolTest
     }
 
     [Fact]
+    public async Task A_scrub_does_not_pass_or_report_a_blob_whose_disks_are_offline()
+    {
+        await StartAsync("...", "1+2");
+        await FillAsync(2, large: Small);
+        Disks.ForEach(disk => SetOnline(disk, isOnline: false));
+
+        await Should.ThrowAsync<StorageUnavailableException>(ScrubAsync(rate: 0, Cancellation));
+
+        _checkpoints.ShouldBeEmpty();
+        _run.Findings().ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_scrub_names_a_disk_that_was_offline_for_a_while()
+    {
+        await StartAsync("...", "1+2");
+        var blob = await PutAsync("key");
+        var shards = new ShardScrub(Pool);
+        shards.FindLimitation().ShouldBeNull();
+
+        SetOnline(Disks[1], isOnline: false);
+        await shards.VerifyAsync(blob, Cancellation);
+        SetOnline(Disks[1], isOnline: true);
+
+        shards.FindLimitation().ShouldEndWith(": " + Disks[1].Status.Path);
+    }
+
+    [Fact]
     public async Task The_rate_limits_all_disks_together()
     {
         await StartAsync("...", "1+2");
@@ -126,6 +155,6 @@ public sealed class ParallelScrubTests : PoolTest
 
     private Task ScrubAsync(long rate, CancellationToken cancellationToken) =>
         new Scrubber(Store, new ObjectReader(Store, Pool), new ReaderRegistry(), Clock, Pool)
-            .RunAsync(new ScrubSettings(rate), _run, _checkpoints.Add, cancellationToken)
+            .RunAsync(new ScrubSettings(rate) { StopsAtOutage = true }, _run, _checkpoints.Add, cancellationToken)
             .AsTask();
 }

@@ -124,6 +124,7 @@ public sealed class SingleDiskTests : IAsyncDisposable
 
         (await FindProblemAsync()).ShouldNotBeNull().ShouldContain("mounted");
         _disk.IsIdle.ShouldBeFalse();
+        await Should.ThrowAsync<StorageUnavailableException>(WriteAsync);
 
         Directory.Delete(Root);
         Directory.Move(Root + ".away", Root);
