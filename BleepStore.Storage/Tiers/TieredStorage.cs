@@ -4,9 +4,9 @@ namespace BleepStore.Storage.Tiers;
 /// Sends each call to primary storage or to a tier, and owns them all. The name, free space, health and listing are those of primary
 /// storage, so that a tier's outage affects only its own blobs.
 /// </summary>
-internal sealed class TieredStorage(IObjectStorage primary, StorageTiers tiers) : IObjectStorage
+internal sealed class TieredStorage(IObjectStorage primary, StorageTiers tiers) : IObjectStorage, IStorageWrapper
 {
-    public IObjectStorage PrimaryStorage => primary;
+    public IObjectStorage Inner => primary;
 
     public StorageTiers Tiers => tiers;
 
@@ -83,7 +83,7 @@ internal sealed class TieredStorage(IObjectStorage primary, StorageTiers tiers) 
 /// <summary>Looks inside a <see cref="TieredStorage"/>.</summary>
 internal static class TieredStorageExtensions
 {
-    /// <summary>Returns the storage without its tiers.</summary>
+    /// <summary>Returns the storage without its tiers and other wrappers.</summary>
     public static IObjectStorage Primary(this IObjectStorage storage) =>
-        (storage as TieredStorage)?.PrimaryStorage ?? storage;
+        storage is IStorageWrapper wrapper ? wrapper.Inner.Primary() : storage;
 }

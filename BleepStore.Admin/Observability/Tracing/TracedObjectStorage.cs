@@ -7,8 +7,10 @@ namespace BleepStore.Admin.Observability.Tracing;
 /// <summary>
 /// Creates a tracing span for each storage call that a request makes. If tracing is disabled, the overhead is one conditional branch.
 /// </summary>
-internal sealed class TracedObjectStorage(IObjectStorage inner) : IObjectStorage
+internal sealed class TracedObjectStorage(IObjectStorage inner) : IObjectStorage, IStorageWrapper
 {
+    public IObjectStorage Inner => inner;
+
     public string Name => inner.Name;
 
     public bool IsDurable => inner.IsDurable;

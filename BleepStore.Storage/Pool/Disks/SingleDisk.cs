@@ -44,7 +44,7 @@ internal sealed class SingleDisk(LocalObjectStorage storage, StorageRoot root, D
         {
             return await storage.WriteAsync(address, content, length, cancellationToken);
         }
-        catch (IOException e) when (e is DirectoryNotFoundException or FileNotFoundException)
+        catch (IOException)
         {
             await root.Calls.RunAsync(RequirePresent);
             throw;
