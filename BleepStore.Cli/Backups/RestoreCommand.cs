@@ -233,6 +233,7 @@ internal static class RestoreCommand
                 ExitCodes.StoreUnavailable,
                 $"The snapshot needs the root key {needed}, but {found}. "
                     + $"Copy the key file to {options.RootKeyPath} or set {EncryptionOptions.RootKeyVariable}. "
+                    + "To restore to another data directory, pass --data. "
                     + "Only backups made with --with-root-key include the key. "
                     + "If the backup is from a cluster that derived its key from cluster.secret, "
                     + "restore with a cluster configuration that has the original cluster.secret."

@@ -165,6 +165,7 @@ public sealed class BackupCommandTests : IDisposable
         (exitCode, _, errors) = await _bed.Restored.RunAsync("restore", _bed.Target);
         exitCode.ShouldBe(ExitCodes.StoreUnavailable);
         errors.ShouldContain("needs the root key");
+        errors.ShouldContain("another data directory, pass --data");
         Directory.Exists(_bed.Restored.Data).ShouldBeFalse();
         _bed.BringRootKey();
         Directory.CreateDirectory(_bed.Restored.Objects);
