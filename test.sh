@@ -127,7 +127,9 @@ fi
 if [[ ($suite == full || $suite == release) && $# == 0 && -z ${BLEEPSTORE_TEST_SERVER:-} && $(uname -s) == Linux ]]; then
     architecture=$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/')
     server=$PWD/BleepStore.Api/bin/$configuration/compiled
-    if dotnet publish BleepStore.Api -c "$configuration" -r "linux-$architecture" --self-contained false -p:PublishReadyToRun=true -p:RunAnalyzers=false -o "$server" -v quiet --nologo > /dev/null 2>&1; then
+    # With the same options as the build, the libraries are not compiled again.
+    if dotnet publish BleepStore.Api -c "$configuration" -r "linux-$architecture" --self-contained false -p:PublishReadyToRun=true -p:RunAnalyzers=false \
+        ${build_options[@]+"${build_options[@]}"} -o "$server" -v quiet --nologo > /dev/null 2>&1; then
         export BLEEPSTORE_TEST_SERVER=$server/bleepstore
     fi
     # Publishing restored packages for a single runtime. The packaging tests need the portable restore.
@@ -187,7 +189,7 @@ run_suite() {
                 return
             fi
             # The release checks compile the server and run whole clusters. Beside so many other tests, they would miss their timeouts.
-            run_tests "${results%.xml}-release.xml" 1x --release -trait Suite=Release
+            run_tests "${results%.xml}-release.xml" 1.5x --release -trait Suite=Release
             run_tests "$results" 3x --release -trait- Suite=Release
             ;;
     esac

@@ -2,15 +2,21 @@ using System.Collections.Immutable;
 using BleepStore.Tests.Cluster;
 using BleepStore.Tests.Cluster.Faults;
 using BleepStore.Tests.Deployment.Kubernetes;
+using BleepStore.Tests.Deployment.Packaging;
 using BleepStore.Tests.EndToEnd;
 using BleepStore.Tests.EndToEnd.Clients;
 using BleepStore.Tests.EndToEnd.Clients.Cli;
 using BleepStore.Tests.EndToEnd.Formats;
 using BleepStore.Tests.EndToEnd.OpenTofu;
+using BleepStore.Tests.EndToEnd.Upgrades;
 using BleepStore.Tests.Events;
 using BleepStore.Tests.Faults;
 using BleepStore.Tests.Faults.Crash;
+using BleepStore.Tests.Faults.Lifetime;
+using BleepStore.Tests.Faults.Operators;
 using BleepStore.Tests.Faults.Replication;
+using BleepStore.Tests.Faults.Tiering;
+using BleepStore.Tests.Metadata.Simulation.Clusters;
 using BleepStore.Tests.Support.Progress;
 using Xunit.v3;
 
@@ -21,14 +27,17 @@ namespace BleepStore.Tests.Support.Progress;
 /// <summary>Starts the longest test classes first so that none of them runs alone at the end.</summary>
 public sealed class LongestFirst : ITestCollectionOrderer
 {
+    // The chart's classes are apart, because each needs a core, and all of them wait for the release that the first one builds.
     private static readonly ImmutableArray<string> Long =
     [
         .. new[]
         {
             typeof(ChartRolloutTests),
-            typeof(ChartFailureTests),
-            typeof(ChartStorageTests),
+            typeof(ClusterSimulationTests),
+            typeof(LifetimeTests),
             typeof(OpenTofuTests),
+            typeof(ReleasedPackageTests),
+            typeof(ChartFailureTests),
             typeof(ClientTests),
             typeof(ClusterFormatTests),
             typeof(FailedSyncTests),
@@ -45,6 +54,10 @@ public sealed class LongestFirst : ITestCollectionOrderer
             typeof(VersionKillTests),
             typeof(SharedKillTests),
             typeof(ReplicationFaultTests),
+            typeof(TierRaceTests),
+            typeof(OperatorFaultTests),
+            typeof(RollingUpgradeTests),
+            typeof(ChartStorageTests),
         }.Select(static type => $" {type.FullName} "),
     ];
 

@@ -26,16 +26,17 @@ public sealed class ClusterSimulationTests(ITestOutputHelper output)
             .ShouldBe(lines[^2]);
     }
 
-    // A process simulates on one thread.
+    // A process simulates on one thread. The other tests keep half of the cores.
     [Fact]
     [Release]
     public Task Two_thousand_runs_keep_every_guarantee()
     {
         var seeds = RunLength.Of(2000, release: 2000, "BLEEPSTORE_CLUSTER_SEEDS");
+        var processes = Math.Max(1, Environment.ProcessorCount / 2);
         return Task.WhenAll(
             Enumerable
                 .Range(1, seeds)
-                .Chunk((seeds / Environment.ProcessorCount) + 1)
+                .Chunk((seeds / processes) + 1)
                 .Select(async share =>
                     ShouldHavePassed(
                         await SimulateAsync(
