@@ -42,6 +42,7 @@ internal sealed partial class NodeDeparture(
         try
         {
             await WaitUntilIdleAsync(cancellationToken);
+            drain.CloseConnections();
         }
         finally
         {

@@ -56,6 +56,21 @@ internal sealed class ConnectionLimit(long maxConnections, ConnectionLimit? over
             }
         };
 
+    /// <summary>Closes the idle connections now, and the others when their requests end. New connections are still accepted.</summary>
+    public void CloseAll()
+    {
+        Entry[] open;
+        lock (_lock)
+        {
+            open = [.. _open];
+        }
+
+        foreach (var entry in open)
+        {
+            entry.Lifetime.RequestClose();
+        }
+    }
+
     private ConnectionLimit? TryAdd(LinkedListNode<Entry> node)
     {
         lock (_lock)

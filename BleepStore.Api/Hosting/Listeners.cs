@@ -9,6 +9,7 @@ using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
 using BleepStore.Configuration.Values;
 using BleepStore.Provisioning.Startup;
+using BleepStore.S3.Pipeline;
 using BleepStore.S3.Pipeline.Admission;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -69,6 +70,7 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
         S3Kestrel.Configure(kestrel);
         var https = certificates?.ToHandshake();
         var s3Limit = new ConnectionLimit(GetMaxConnections());
+        kestrel.ApplicationServices.GetRequiredService<DrainState>().CloseConnections = s3Limit.CloseAll;
         Listen(
             kestrel,
             ListenerKind.S3,

@@ -170,6 +170,7 @@ internal sealed partial class ServerHost : IAsyncDisposable
         try
         {
             await _time.DelayAsync(_options.Server.DrainDelay, timeout.Token);
+            drain.CloseConnections();
             await _time.WaitAsync(drain.DrainAsync(), _options.Server.ShutdownTimeout, timeout.Token);
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException)

@@ -32,6 +32,9 @@ internal sealed class DrainState
     /// <summary>The number of requests that have arrived while <see cref="IsShedding"/>.</summary>
     public long ShedRequests => Interlocked.Read(ref _shedRequests);
 
+    /// <summary>Closes each open S3 connection as soon as it has no request. Shedding alone misses the idle ones. The host sets this at startup.</summary>
+    public Action CloseConnections { get; set; } = static () => { };
+
     /// <summary>Call once the store is open and the listeners are bound.</summary>
     public void MarkReady() => _isReady = true;
 

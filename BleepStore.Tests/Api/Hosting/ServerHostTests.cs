@@ -205,6 +205,28 @@ public sealed class ServerHostTests
     }
 
     [Fact]
+    public async Task A_drain_closes_an_idle_connection_instead_of_rejecting_its_next_request()
+    {
+        await using var server = await TestServer.StartAsync(options => options.Set("server.shutdown_timeout", "4m"));
+        var drain = server.Services.GetRequiredService<DrainState>();
+        using var idle = await IdleConnection.OpenAsync(server.Endpoint, Token);
+        drain.TryEnter().ShouldBeTrue();
+
+        var stopping = server.StopAsync(Token);
+        try
+        {
+            await UntilAsync(() => drain.IsDraining, "new requests to be refused");
+            await idle.ShouldCloseAsync(Token);
+        }
+        finally
+        {
+            drain.Leave();
+        }
+
+        await stopping.WaitAsync(TestTimeout.Limit, Token);
+    }
+
+    [Fact]
     public async Task A_request_that_outlives_the_shutdown_timeout_is_cut_off()
     {
         await using var server = await TestServer.StartAsync(options =>

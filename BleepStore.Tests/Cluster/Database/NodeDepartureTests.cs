@@ -1,7 +1,9 @@
 using System.Net;
 using System.Text;
 using System.Text.Json;
+using BleepStore.Cluster;
 using BleepStore.S3.Pipeline;
+using BleepStore.Tests.Support.Http;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Cluster.Database;
@@ -43,6 +45,25 @@ public sealed class NodeDepartureTests
 
         await removal;
         (await cluster.WaitForExitAsync(leaving)).ShouldContain("was removed from the cluster");
+    }
+
+    [Fact]
+    public async Task A_node_closes_its_idle_connections_while_it_is_still_a_member()
+    {
+        await using var cluster = await DatabaseCluster.CreateAsync(count: 3);
+        var leaving = cluster.Nodes[2];
+        leaving.Settings["server.drain_delay"] = "1s";
+        await cluster.StartAsync();
+        await DatabaseCluster.WaitUntilHealthyAsync(cluster.Nodes[0]);
+        var remover = cluster.Nodes[0].Server.Services.GetRequiredService<ClusterNode>();
+        var peers = await remover.ListPeersAsync(Token);
+        using var idle = await IdleConnection.OpenAsync(leaving.Server.Endpoint, Token);
+
+        await remover.Health.AwaitDepartureAsync(peers.Single(peer => peer.Id == "n2"), Token);
+
+        await idle.ShouldCloseAsync(Token);
+        using var anonymous = await leaving.Server.CreateHttpClient().GetAsync("/", Token);
+        anonymous.StatusCode.ShouldBe(HttpStatusCode.Forbidden);
     }
 
     // Warnings can follow the JSON.
