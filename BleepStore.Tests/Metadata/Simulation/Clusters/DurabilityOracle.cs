@@ -158,8 +158,9 @@ internal sealed class DurabilityOracle(
     }
 
     /// <summary>
-    /// Returns true for the only leak that the manual leaves to <c>orphans purge</c>: a surplus shard, which no locator ever listed, whose
-    /// blob was deleted before a scan found it. A shard that arrived after its boot had ended is treated alike.
+    /// Returns true for a leak that the manual leaves to <c>orphans purge</c>: a surplus shard, which no locator ever listed, whose
+    /// blob was deleted before a scan found it. A shard that arrived after its boot had ended is treated alike, and so is one on a
+    /// drained disk, because no scan waits for a disk that may have been removed.
     /// </summary>
     public async Task<bool> IsLeftToOperatorAsync(Drive drive, Shard shard)
     {
@@ -176,7 +177,8 @@ internal sealed class DurabilityOracle(
         }
 
         rows.Past = null;
-        return !wasListed && (wasCommitted || history[stored].Find(RowKeys.Server(shard.Blob.Boot)) is null);
+        var arrivedLate = history[stored].Find(RowKeys.Server(shard.Blob.Boot)) is null;
+        return !wasListed && (wasCommitted || arrivedLate || drive.IsRemovable);
     }
 
     /// <summary>Checks that a rebuild of each disk would find the blobs that have a shard on it.</summary>
