@@ -77,7 +77,7 @@ public abstract class EventSinkContract(SharedBrokers brokers)
             "%41%zz+&=#?",
         ];
         for (var i = 0; i < texts.Length; i++)
-            await sink.PublishAsync(Sinks.Message($"evt_{i}", $"photos/{texts[i]}", $"<{texts[i]}>"), Cancelled);
+            await PublishUntilConfirmedAsync(sink, Sinks.Message($"evt_{i}", $"photos/{texts[i]}", $"<{texts[i]}>"));
 
         (await broker.ReadAsync("texts", Cancelled))
             .OrderBy(each => each.Id, StringComparer.Ordinal)
@@ -90,7 +90,7 @@ public abstract class EventSinkContract(SharedBrokers brokers)
     {
         var broker = await GetBrokerAsync();
         await using var sink = Sinks.Create(Kind, broker.SettingsFor("refused"));
-        await sink.PublishAsync(Sinks.Message("evt_1", "photos/a", "one"), Cancelled);
+        await PublishUntilConfirmedAsync(sink, Sinks.Message("evt_1", "photos/a", "one"));
         await PrepareRefusalAsync(broker);
         await Should.ThrowAsync<EventRefusedException>(() =>
             sink.PublishAsync(Sinks.Message("evt_2", "photos/b", new string('x', TooLarge)), Cancelled)

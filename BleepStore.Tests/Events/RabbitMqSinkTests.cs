@@ -24,7 +24,7 @@ public sealed class RabbitMqSinkTests(SharedBrokers brokers) : EventSinkContract
         var settings = new Dictionary<string, string>(broker.SettingsFor("unbound")) { ["queue"] = "none" };
         await using var sink = Sinks.Create(Kind, settings);
         var refusal = await Should.ThrowAsync<EventRefusedException>(() =>
-            sink.PublishAsync(Sinks.Message("evt_1", "photos/a", "{}", "ObjectCreated:Put"), Cancelled)
+            PublishUntilConfirmedAsync(sink, Sinks.Message("evt_1", "photos/a", "{}", "ObjectCreated:Put"))
         );
         refusal.Message.ShouldContain("no queue is bound to the exchange unbound for ObjectCreated.Put");
     }
@@ -108,7 +108,7 @@ public sealed class RabbitMqSinkTests(SharedBrokers brokers) : EventSinkContract
             new Dictionary<string, string>(broker.SettingsFor("permitted")) { ["queue"] = "restricted" }
         );
         var error = await Record.ExceptionAsync(() =>
-            sink.PublishAsync(Sinks.Message("evt_1", "photos/a", "{}"), Cancelled)
+            PublishUntilConfirmedAsync(sink, Sinks.Message("evt_1", "photos/a", "{}"))
         );
         error.ShouldBeOfType<EventRefusedException>(error?.ToString()).Message.ShouldContain("no queue is bound");
     }
