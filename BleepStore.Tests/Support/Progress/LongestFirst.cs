@@ -27,53 +27,61 @@ namespace BleepStore.Tests.Support.Progress;
 /// <summary>Starts the longest test classes first so that none of them runs alone at the end.</summary>
 public sealed class LongestFirst : ITestCollectionOrderer
 {
-    // The chart's classes are apart, because each needs a core, and all of them wait for the release that the first one builds.
-    private static readonly ImmutableArray<string> Long =
+    private static readonly ImmutableArray<Type> Long =
     [
-        .. new[]
-        {
-            typeof(ChartRolloutTests),
-            typeof(ClusterSimulationTests),
-            typeof(LifetimeTests),
-            typeof(OpenTofuTests),
-            typeof(ReleasedPackageTests),
-            typeof(ChartFailureTests),
-            typeof(ClientTests),
-            typeof(ClusterFormatTests),
-            typeof(FailedSyncTests),
-            typeof(ClusterMembersTests),
-            typeof(CliStoryTests),
-            typeof(HelmChartTests),
-            typeof(SmallHeapTests),
-            typeof(ClusterRecoveryTests),
-            typeof(RabbitMqSinkTests),
-            typeof(EventKillTests),
-            typeof(ClusterFaultTests),
-            typeof(ClusterKillTests),
-            typeof(CrashDiskTests),
-            typeof(VersionKillTests),
-            typeof(SharedKillTests),
-            typeof(ReplicationFaultTests),
-            typeof(TierRaceTests),
-            typeof(OperatorFaultTests),
-            typeof(RollingUpgradeTests),
-            typeof(ChartStorageTests),
-        }.Select(static type => $" {type.FullName} "),
+        typeof(OpenTofuTests),
+        typeof(ClientTests),
+        typeof(ClusterFormatTests),
+        typeof(FailedSyncTests),
+        typeof(ClusterMembersTests),
+        typeof(CliStoryTests),
+        typeof(HelmChartTests),
+        typeof(SmallHeapTests),
+        typeof(ClusterRecoveryTests),
+        typeof(RabbitMqSinkTests),
+        typeof(EventKillTests),
+        typeof(ClusterFaultTests),
+        typeof(ClusterKillTests),
+        typeof(CrashDiskTests),
+        typeof(VersionKillTests),
+        typeof(SharedKillTests),
+        typeof(ReplicationFaultTests),
+    ];
+
+    // The chart's classes are apart, because each needs a core, and all of them wait for the release that the first one builds.
+    private static readonly ImmutableArray<Type> LongReleaseChecks =
+    [
+        typeof(ChartRolloutTests),
+        typeof(ClusterSimulationTests),
+        typeof(LifetimeTests),
+        typeof(OpenTofuTests),
+        typeof(ReleasedPackageTests),
+        typeof(ChartFailureTests),
+        typeof(ClusterFaultTests),
+        typeof(TierRaceTests),
+        typeof(OperatorFaultTests),
+        typeof(RollingUpgradeTests),
+        typeof(ChartStorageTests),
     ];
 
     /// <inheritdoc/>
     public IReadOnlyCollection<TTestCollection> OrderTestCollections<TTestCollection>(
         IReadOnlyCollection<TTestCollection> testCollections
     )
-        where TTestCollection : Xunit.Sdk.ITestCollection =>
+        where TTestCollection : Xunit.Sdk.ITestCollection
+    {
+        // A release run has two passes, and only the first has the chart's classes.
+        var isReleasePass =
+            RunLength.IsRelease && testCollections.Any(collection => Holds(collection, typeof(ChartRolloutTests)));
+        var first = isReleasePass ? LongReleaseChecks : Long;
+        return
         [
             .. testCollections
-                .OrderBy(static collection => RankOf(collection.TestCollectionDisplayName))
+                .OrderBy(collection => first.TakeWhile(type => !Holds(collection, type)).Count())
                 .ThenBy(static collection => collection.UniqueID, StringComparer.Ordinal),
         ];
+    }
 
-    private static int RankOf(string collection) =>
-        Enumerable
-            .Range(0, Long.Length)
-            .FirstOrDefault(rank => collection.Contains(Long[rank], StringComparison.Ordinal), Long.Length);
+    private static bool Holds(Xunit.Sdk.ITestCollection collection, Type type) =>
+        collection.TestCollectionDisplayName.Contains($" {type.FullName} ", StringComparison.Ordinal);
 }
