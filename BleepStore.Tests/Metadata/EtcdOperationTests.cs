@@ -4,11 +4,13 @@ using BleepStore.Metadata.Etcd;
 using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Rows;
 using BleepStore.Tests.Metadata.Servers;
+using BleepStore.Tests.Support.Servers;
 using Grpc.Core;
 
 namespace BleepStore.Tests.Metadata;
 
 /// <summary>Tests restricted users, a full quota and large ranges on a real etcd.</summary>
+[Collection(nameof(NonParallel))]
 public sealed class EtcdOperationTests
 {
     private static readonly RowKey End = RowKeys.Control();

@@ -2,11 +2,13 @@ using BleepStore.Metadata.Postgres;
 using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Rows;
 using BleepStore.Tests.Metadata.Servers;
+using BleepStore.Tests.Support.Servers;
 using Npgsql;
 
 namespace BleepStore.Tests.Metadata;
 
 /// <summary>Tests commits that overlap with another open transaction.</summary>
+[Collection(nameof(NonParallel))]
 public sealed class PostgresCommitTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -3,10 +3,12 @@ using BleepStore.Metadata.Postgres;
 using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Rows;
 using BleepStore.Tests.Metadata.Servers;
+using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Metadata;
 
 /// <summary>Tests the row-by-row copy of a stopped store.</summary>
+[Collection(nameof(NonParallel))]
 public sealed class RowMirrorTests
 {
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
