@@ -6,9 +6,9 @@ namespace BleepStore.Tests.Cluster.Faults;
 /// <summary>
 /// Runs <see cref="ClusterFaultRun"/> for a short while. docs/internals/fault-runs.md has the command for a run of any length.
 /// </summary>
-public sealed class ClusterFaultTests(ITestOutputHelper output)
+public sealed class ClusterFaultTests
 {
-    private const int Seed = 20261224;
+    internal const int Seed = 20261224;
 
     private static readonly Dictionary<string, string> Surroundings = new(StringComparer.Ordinal)
     {
@@ -30,13 +30,7 @@ public sealed class ClusterFaultTests(ITestOutputHelper output)
     public Task Five_minutes_of_random_faults_lose_no_data_and_cause_no_stale_reads() =>
         RunAsync(Seed + 1, seconds: 300, firstOutage: 1);
 
-    // The seed makes the first round lose a disk.
-    [Fact]
-    [Release]
-    public Task Eight_nodes_over_PostgreSQL_survive_lost_disks_partitions_and_failovers() =>
-        RunAsync(Seed, seconds: 180, firstOutage: 0, "--postgres", "8");
-
-    private async Task<string> RunAsync(int seed, int seconds, int firstOutage, params string[] mode)
+    internal static async Task<string> RunAsync(int seed, int seconds, int firstOutage, params string[] mode)
     {
         ThreeNodeCluster.RequireEtcd();
         if (mode.Length > 0 && ReplicatedPostgres.Programs is null)
@@ -82,7 +76,7 @@ public sealed class ClusterFaultTests(ITestOutputHelper output)
             new ToolCommand("unshare", arguments) { Environment = Surroundings, Timeout = TimeSpan.FromMinutes(20) },
             TestContext.Current.CancellationToken
         );
-        output.WriteLine(run.StandardOutput);
+        TestContext.Current.TestOutputHelper!.WriteLine(run.StandardOutput);
         run.StandardOutput.ShouldStartWith("nothing found", Case.Sensitive, run.StandardError);
         return run.StandardOutput;
     }
