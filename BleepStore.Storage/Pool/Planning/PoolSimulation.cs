@@ -114,13 +114,21 @@ internal sealed class PoolSimulation
                     && Array.TrueForAll(targets, disk => disk is not null)
                 )
                 {
-                    Array.ForEach(targets, disk => ((SimulatedDisk)disk!).Allocate(shard));
-                    filled += shard * spread.Code.Data;
+                    filled += AllocateShards([.. targets.Cast<SimulatedDisk>()], shard) * spread.Code.Data;
                 }
             }
         }
 
         return filled;
+    }
+
+    /// <summary>Puts one shard on each disk, and returns its length. It is shorter if several disks share a device that lacks the space.</summary>
+    private static long AllocateShards(SimulatedDisk[] targets, long maxLength)
+    {
+        var room = targets.Min(disk => disk.Status.AvailableBytes / targets.Count(disk.Siblings.Contains));
+        var length = Math.Clamp(room, 1, maxLength);
+        Array.ForEach(targets, disk => disk.Allocate(length));
+        return length;
     }
 
     private static long SizeOf(ErasureCode code, long length) => BlobLayout.StoredLength(code.ShardLength(length));

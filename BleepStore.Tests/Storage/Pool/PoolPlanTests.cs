@@ -208,6 +208,24 @@ public sealed class PoolPlanTests : RandomPoolTest
         Pool.Status.Problems.ShouldHaveSingleItem().ShouldContain("keeps the code 4+2 instead of changing to 1+2");
     }
 
+    [Theory]
+    [InlineData("aaaaaa", 60_000_000)]
+    [InlineData("aaabbb", 120_000_000)]
+    public async Task Disks_on_one_device_share_its_free_space_in_a_plan(string devices, long expected)
+    {
+        foreach (var device in devices)
+        {
+            AddDisk(change: status => status with { Device = device.ToString() });
+        }
+
+        await StartAsync("");
+        Disks.ForEach(disk => disk.Capacity = 90_000_000);
+
+        var plan = await Pool.Admin.SetCodeAsync(new ErasureCode(4, 2), DryRun, Cancellation);
+
+        plan.FreeBytes.ShouldBeInRange(expected / 100 * 99, expected);
+    }
+
     [Fact]
     public async Task A_code_that_a_command_set_outlasts_a_restart_but_cannot_contradict_the_configuration()
     {
