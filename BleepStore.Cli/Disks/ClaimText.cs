@@ -38,7 +38,7 @@ internal static class ClaimText
         }
         else if (report.AdoptsBackups)
         {
-            yield return "After the claim, a backup adopts any snapshots that its target has from before the copy, and --keep can remove them.";
+            yield return "If this store has backups from before it was moved or restored, a later backup with --keep can remove them.";
         }
 
         yield return Choose(

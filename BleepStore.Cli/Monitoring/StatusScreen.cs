@@ -129,8 +129,11 @@ internal static class StatusScreen
             return [];
         }
 
+        var blocking = (view.Findings ?? []).Where(finding => finding.BlocksRestart).Select(finding => finding.Code);
+        var causes = string.Join(", ", blocking.Distinct(StringComparer.Ordinal).Take(MaxMessages));
         var verdict = safety switch
         {
+            { IsSafe: false } when causes.Length > 0 => $"Not safe now, because of {causes}",
             { IsSafe: false } => "Not safe now",
             { InterruptsService: true } => "Safe, but it can interrupt requests",
             _ => "Safe, one server at a time",

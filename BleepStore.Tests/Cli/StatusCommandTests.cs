@@ -115,7 +115,9 @@ public sealed class StatusCommandTests
         store.Unmount(store.Disks[1]);
 
         await TestTimeout.UntilAsync(async () => (string?)(await ReadAsync())["redundancy"]!["level"] == "reduced");
-        (await store.RunAsync(1, "status")).ShouldMatch(@"(?s)DEGRADED.*is\s+offline.*Disks +2 active, 1 offline");
+        var screen = await store.RunAsync(1, "status");
+        screen.ShouldMatch(@"(?s)DEGRADED.*is\s+offline.*Disks +2 active, 1 offline");
+        screen.ShouldMatch("Restart +Not safe now, because of [^.]*disk_offline");
 
         async Task<JsonNode> ReadAsync() =>
             JsonNode.Parse(await admin.SendAsync("GET", OverviewRoutes.Path, body: null, Token))!;
