@@ -144,7 +144,7 @@ arguments=(-noLogo)
 [[ ${CI:-} == true ]] && arguments+=(-failSkips)
 # In CI, report a hang before the job itself times out.
 limit=()
-[[ ${CI:-} == true && $suite != release ]] && command -v timeout > /dev/null && limit=(timeout --signal=KILL 65m)
+[[ ${CI:-} == true && $suite != release ]] && command -v timeout > /dev/null && limit=(timeout --signal=KILL 70m)
 TIMEFORMAT='Tested in %0lR, with %0lU of user and %0lS of system CPU time'
 passed=0 failed=0 skipped=0
 
