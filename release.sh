@@ -49,7 +49,7 @@ cd "$root"
 version=$(sed -n 's|.*<Version>\(.*\)</Version>.*|\1|p' Directory.Build.props)
 
 # The build leaves the checkout's bin and obj directories alone, and skips the analyzers, which test.sh runs.
-# All runtimes share the libraries' IL. One MSBuild node suffices, and keeps two packages from publishing the server at the same time.
+# All runtimes share the libraries' IL. The projects form a chain, so one MSBuild node suffices.
 sdk() {
     dotnet "$@" --configuration Release --artifacts-path "$cache" -p:RunAnalyzers=false -maxCpuCount:1 -nodeReuse:false --verbosity quiet --nologo
 }
