@@ -94,7 +94,8 @@ internal sealed record SnapshotSource(
 /// <summary>A compressed file of metadata rows. Later snapshots reuse the file if its rows have not changed.</summary>
 /// <param name="Hash">The SHA-256 of the uncompressed rows, in hex.</param>
 /// <param name="Length">The uncompressed size in bytes.</param>
-internal sealed record MetadataChunk(string File, string Hash, int Length);
+/// <param name="Contents">Null before format 4.</param>
+internal sealed record MetadataChunk(string File, string Hash, int Length, ChunkContents? Contents = null);
 
 /// <summary>Records which store a backup target belongs to.</summary>
 internal sealed record BackupIdentity(int Format, string StoreId);
