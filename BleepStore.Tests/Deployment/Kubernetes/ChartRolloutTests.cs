@@ -45,8 +45,7 @@ public sealed class ChartRolloutTests(KubernetesNode node) : RunningChartTest(no
         );
         (await ListImagesAsync()).ShouldBe([$"bleepstore:{PreviousRelease.Version}"]);
 
-        // A stopping server of that release does not close the connections that a client keeps alive.
-        await UnderLoadAsync(() => FollowAsync("Upgrade", minutes: 8), "reconnect");
+        await UnderLoadAsync(() => FollowAsync("Upgrade", minutes: 8));
 
         await ShouldServeAsync();
         (await ListImagesAsync()).ShouldBe([$"bleepstore:{BuildInformation.Version.Split('+')[0]}"]);

@@ -68,10 +68,10 @@ public abstract class RunningChartTest(KubernetesNode node) : IAsyncLifetime
             minutes: 3
         );
 
-    private protected async Task UnderLoadAsync(Func<Task> change, string options = "")
+    private protected async Task UnderLoadAsync(Func<Task> change)
     {
         await Node.RunAsync("rm -f loading stop");
-        var load = Node.RunAsync($"{Client} load {options}", minutes: 10);
+        var load = Node.RunAsync($"{Client} load", minutes: 10);
         try
         {
             await await Task.WhenAny(load, Node.RunAsync("until [[ -e loading || -e stop ]]; do sleep 0.5; done"));

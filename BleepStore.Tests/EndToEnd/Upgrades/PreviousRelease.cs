@@ -6,8 +6,8 @@ namespace BleepStore.Tests.EndToEnd.Upgrades;
 /// <summary>Builds the previous release from the repository's history, and keeps the result for later runs.</summary>
 internal static class PreviousRelease
 {
-    public const string Version = "0.4.0";
-    public const string Commit = "e8833efd00cf7ae27874dbb4cbfdc0b1677c3515";
+    public const string Version = "0.5.0";
+    public const string Commit = "d42c6c88766df862d4ac4e632dc0ece3f1de5324";
 
 #pragma warning disable VSTHRD011 // The factory only queues work to the thread pool, so it cannot deadlock.
     private static readonly Lazy<Task<string>> Executable = new(() => Task.Run(BuildAsync, CancellationToken.None));
@@ -42,6 +42,7 @@ internal static class PreviousRelease
                             directory.Join("BleepStore.Api"),
                             "-p:RunAnalyzers=false",
                             "-p:NuGetAudit=false",
+                            "-p:TreatWarningsAsErrors=false",
                             "--disable-build-servers",
                             "--output",
                             partial

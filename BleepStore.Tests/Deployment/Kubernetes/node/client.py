@@ -1,8 +1,8 @@
 """An S3 client of the release "bleepstore" that never retries. It runs on the node, and lists its objects in the file "written".
 
-    client.py put               writes ten objects
-    client.py load [reconnect]  writes and reads until the file "stop" exists, optionally with a new connection per request
-    client.py verify            reads every object that was written
+    client.py put     writes ten objects
+    client.py load    writes and reads until the file "stop" exists
+    client.py verify  reads every object that was written
 
 It prints each failed request at once, gives up at the twentieth, and exits 1 if there was any.
 """
@@ -53,17 +53,10 @@ def new_key(number):
     return f"{SIZES[number % len(SIZES)]}-{uuid.uuid4()}"
 
 
-def close_connection(request, **_):
-    request.headers["Connection"] = "close"
-
-
 if sys.argv[1] == "put":
     for number in range(10):
         attempt(write, new_key(number))
 elif sys.argv[1] == "load":
-    if "reconnect" in sys.argv:
-        for client in clients:
-            client.meta.events.register("before-send.s3", close_connection)
     number = 0
     while not os.path.exists("stop"):
         attempt(write, new_key(number))
