@@ -82,10 +82,7 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
 
         try
         {
-            if (
-                File.GetAttributes(path).HasFlag(FileAttributes.ReparsePoint)
-                && new FileInfo(path).LinkTarget is not null
-            )
+            if (SymbolicLink.IsAt(path, File.GetAttributes(path)))
             {
                 throw new IOException($"Could not open {path}: it is a symbolic link.");
             }
@@ -307,14 +304,13 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
     private static FileEntry ToEntry(ref FileSystemEntry entry)
     {
         string name = entry.FileName.ToString();
-        if (entry.IsDirectory)
+        if (entry.Attributes.HasFlag(FileAttributes.Device) || SymbolicLink.IsAt(ref entry))
         {
-            bool isLink = (entry.Attributes & FileAttributes.ReparsePoint) != FileAttributes.None;
-            return new FileEntry(name, isLink ? FileKind.Other : FileKind.Directory, 0);
+            return new FileEntry(name, FileKind.Other, 0);
         }
 
-        return (entry.Attributes & (FileAttributes.ReparsePoint | FileAttributes.Device)) != FileAttributes.None
-            ? new FileEntry(name, FileKind.Other, 0)
+        return entry.IsDirectory
+            ? new FileEntry(name, FileKind.Directory, 0)
             : new FileEntry(name, FileKind.File, entry.Length);
     }
 
