@@ -65,6 +65,7 @@ internal static class MaintenanceRegistration
             provider.GetRequiredService<TimeProvider>()
         ));
         services.TryAddSingleton<LifecycleCounts>();
+        services.AddSingleton<ExpirationHold>();
         services.AddSingleton<LifecycleWorker>();
         services.AddSingleton<SegmentCopier>();
         services.AddSingleton<VersionMover>();

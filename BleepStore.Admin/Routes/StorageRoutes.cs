@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Background;
+using BleepStore.Maintenance.Lifecycle;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Maintenance.Snapshots;
 using BleepStore.Maintenance.Tiering;
@@ -29,17 +30,20 @@ internal sealed class StorageRoutes(
     TierSweeper tierSweeper,
     HoldCondition hold,
     StoreClaim claim,
+    ExpirationHold expiration,
     PoolObjectStorage? pool = null,
     MetadataSnapshots? snapshots = null
 ) : IAdminRoutes
 {
     public const string ClaimAllPath = "/admin/storage/claim-all";
+    public const string ResumeExpirationPath = "/admin/storage/resume-expiration";
 
     public IEnumerable<AdminRoute> Routes =>
         [
             new("GET", "/admin/storage", ShowAsync),
             new("POST", "/admin/storage/claim", ClaimAsync),
             new("POST", ClaimAllPath, ClaimAllAsync),
+            new("POST", ResumeExpirationPath, ResumeExpirationAsync),
             new("GET", "/admin/orphans", (request, _) =>
                 ValueTask.FromResult(Scan(FindTier(request), includeForeign: true, delete: false))
             ),
@@ -113,6 +117,15 @@ internal sealed class StorageRoutes(
         {
             return AdminResponse.Conflict(e.Message);
         }
+    }
+
+    private async ValueTask<AdminResponse> ResumeExpirationAsync(
+        AdminRequest request,
+        CancellationToken cancellationToken
+    )
+    {
+        await expiration.ReleaseAsync(cancellationToken);
+        return await ShowAsync(request, cancellationToken);
     }
 
     private async ValueTask<AdminResponse> PurgeAsync(AdminRequest request, CancellationToken cancellationToken)

@@ -31,6 +31,11 @@ internal static class ClaimText
                 : $"The replication of {bucket} to {destination} stays paused, because an operator paused it.";
         }
 
+        if (report.ResumesExpiration)
+        {
+            yield return $"{resumed} lifecycle expiration. Its next pass deletes the restored objects that are due.";
+        }
+
         if (report.Backups is { } backups)
         {
             var verb = backups.WasAdopted ? "An earlier claim adopted" : Choose(report, "Adopted", "Would adopt");

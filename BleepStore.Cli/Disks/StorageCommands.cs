@@ -18,7 +18,7 @@ internal sealed class StorageCommands(CommandBuilder cli)
     {
         Description =
             "Make a moved or restored store replace its original: claim the primary storage and every tier, "
-            + "resume and verify its replication, and adopt its earlier backups",
+            + "resume and verify its replication, resume lifecycle expiration, and adopt its earlier backups",
     };
     private readonly Option<bool> _claimDryRun = new("--dry-run")
     {
@@ -67,6 +67,12 @@ internal sealed class StorageCommands(CommandBuilder cli)
                     cli.AdminUrl,
                     ClaimAsync
                 ),
+                cli.CreateAdmin(
+                    "resume-expiration",
+                    "Let lifecycle rules delete the objects of a restored store that are due, without claiming the store.",
+                    [],
+                    ResumeExpirationAsync
+                ),
             },
             new Command("orphans", "Manage orphans: stored data (blobs) that no object refers to.")
             {
@@ -110,6 +116,25 @@ internal sealed class StorageCommands(CommandBuilder cli)
         return IsOwned(status.RootElement) && ownsTiers ? ExitCodes.Success : ExitCodes.Failure;
 
         static bool IsOwned(JsonElement storage) => storage.GetProperty("owned").GetBoolean();
+    }
+
+    private async Task<int> ResumeExpirationAsync(
+        ParseResult parsed,
+        AdminClient client,
+        CancellationToken cancellationToken
+    )
+    {
+        var response = await client.SendAsync(
+            "POST",
+            StorageRoutes.ResumeExpirationPath,
+            body: null,
+            cancellationToken
+        );
+        return await cli.PrintAsync(
+            CommandConventions.FindFormat(parsed) is not null
+                ? response
+                : "Lifecycle expiration is no longer held back. Nothing was claimed."
+        );
     }
 
     private async Task<int> ClaimAsync(ParseResult parsed, ServerTarget target, CancellationToken cancellationToken)

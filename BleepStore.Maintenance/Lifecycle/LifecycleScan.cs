@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using BleepStore.Common;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
@@ -127,14 +128,7 @@ internal sealed class LifecycleScan
         await ApplyDueActionsAsync(cancellationToken);
         if (_objectPrefixes.TryPeek(out var prefix))
         {
-            if (_bucket.Versioning == VersioningState.Unversioned)
-            {
-                await ReadObjectsAsync(prefix, cancellationToken);
-            }
-            else
-            {
-                await ReadVersionsAsync(prefix, cancellationToken);
-            }
+            await ReadPageAsync(prefix, cancellationToken);
         }
         else if (_uploadPrefixes.TryPeek(out prefix))
         {
@@ -145,8 +139,31 @@ internal sealed class LifecycleScan
         return _objectPrefixes.Count + _uploadPrefixes.Count > 0;
     }
 
+    /// <summary>Reads up to the first version that is due to expire, other than a delete marker. Changes nothing, but uses up the scan.</summary>
+    public async ValueTask<bool> HasDueObjectAsync(CancellationToken cancellationToken)
+    {
+        while (_objectPrefixes.TryPeek(out var prefix))
+        {
+            await ReadPageAsync(prefix, cancellationToken);
+            if (_due.Any(due => !due.Version.IsDeleteMarker))
+            {
+                return true;
+            }
+
+            _due.Clear();
+            JobState.Current?.ReportProgress();
+        }
+
+        return false;
+    }
+
     private static Queue<string> Prefixes(IEnumerable<LifecycleRule> rules) =>
         new(LifecycleEvaluator.DistinctPrefixes(rules));
+
+    private ValueTask ReadPageAsync(string prefix, CancellationToken cancellationToken) =>
+        _bucket.Versioning == VersioningState.Unversioned
+            ? ReadObjectsAsync(prefix, cancellationToken)
+            : ReadVersionsAsync(prefix, cancellationToken);
 
     private async ValueTask ReadObjectsAsync(string prefix, CancellationToken cancellationToken)
     {

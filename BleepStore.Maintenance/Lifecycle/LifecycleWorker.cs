@@ -25,7 +25,8 @@ internal sealed partial class LifecycleWorker(
     TimeProvider time,
     ILogger<LifecycleWorker> logger,
     EventIntents? events = null,
-    IDeletionObserver? deletions = null
+    IDeletionObserver? deletions = null,
+    ExpirationHold? hold = null
 )
 {
     private const int BucketsPerPage = 1000;
@@ -52,7 +53,7 @@ internal sealed partial class LifecycleWorker(
     /// <summary>Processes one batch. Returns false when the pass is complete.</summary>
     public async ValueTask<bool> RunBatchAsync(CancellationToken cancellationToken)
     {
-        if (!settings.IsEnabled)
+        if (!settings.IsEnabled || (hold is not null && !await hold.TryPassAsync(cancellationToken)))
         {
             return false;
         }

@@ -36,6 +36,9 @@ internal sealed record CopyOrigin(CopyCause Cause, string[] Snapshots)
     /// <summary>The home in which an operator declared that the copy replaces the original. A further copy has another home.</summary>
     public string? ClaimedBy { get; init; }
 
+    /// <summary>The time of that claim. Release 0.5.0 did not record it.</summary>
+    public DateTimeOffset? ClaimedAt { get; init; }
+
     /// <summary>Returns null if the store has never been a copy.</summary>
     public static async ValueTask<CopyOrigin?> FindAsync(IMetadataStore metadata, CancellationToken cancellationToken)
     {

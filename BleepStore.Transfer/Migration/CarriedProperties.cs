@@ -1,3 +1,4 @@
+using BleepStore.Maintenance.Lifecycle;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
@@ -39,6 +40,7 @@ internal static class CarriedProperties
         (ReplicationQueue.ProgressRoot, OnSameStorage | StoreMoves.Backup),
         (BackupReceipt.Prefix, OnSameStorage),
         (ReplicationProgress.RestoredProperty, OnSameStorage),
+        (ExpirationHold.Property, OnSameStorage),
         (OwnershipLedger.Property, StoreMoves.Conversion),
         ("tiers/", StoreMoves.Conversion),
     ];

@@ -18,6 +18,9 @@ internal sealed record ClaimReport(
 {
     /// <summary>True if a destination needs a verification after this claim or an earlier one.</summary>
     public bool HasUnverifiedReplicas { get; init; }
+
+    /// <summary>True if restored objects were due to expire, and waited for the claim.</summary>
+    public bool ResumesExpiration { get; init; }
 }
 
 /// <summary>A replication destination that waited for the claim.</summary>

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using BleepStore.Common;
+using BleepStore.Maintenance.Lifecycle;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.S3.Rules.Replication;
@@ -9,8 +10,9 @@ using BleepStore.Transfer.Replication;
 namespace BleepStore.Transfer.Moves;
 
 /// <summary>
-/// Reports and logs what the store holds back until an operator claims it (ADR 66). It derives that from the owner files and the
-/// destinations, so it clears however the hold ends. A store that holds nothing back queries the metadata only after a change. Thread-safe.
+/// Reports and logs what the store holds back until an operator claims it (ADR 66). It derives that from the owner files, the
+/// destinations and the <see cref="ExpirationHold"/>, so it clears however the hold ends.
+/// A store that holds nothing back queries the metadata only after a change. Thread-safe.
 /// </summary>
 [SuppressMessage("Usage", "CA2213", Justification = "The semaphore never allocates a wait handle.")]
 internal sealed partial class HoldCondition(
@@ -19,6 +21,7 @@ internal sealed partial class HoldCondition(
     StorageTiers tiers,
     ReplicationControl replication,
     ReplicationChanges changes,
+    ExpirationHold expiration,
     ReaderRegistry readers,
     JobRunner jobs,
     ILogger<HoldCondition> logger
@@ -36,6 +39,7 @@ internal sealed partial class HoldCondition(
     private readonly SemaphoreSlim _gate = new(1);
     private volatile int _destinations;
     private volatile CopyCause _cause;
+    private volatile bool _holdsExpiration;
     private int? _notices;
     private string? _logged;
 
@@ -57,7 +61,13 @@ internal sealed partial class HoldCondition(
         }
 
         string[] held = [.. tiers.All.Where(tier => tier.IsHeldBack).Select(tier => tier.Name)];
-        return HoldNotice.ForServer(_cause, holdsStorage: ownership.Finding is not null, _destinations, held);
+        return HoldNotice.ForServer(
+            _cause,
+            holdsStorage: ownership.Finding is not null,
+            _destinations,
+            held,
+            _holdsExpiration
+        );
     }
 
     /// <summary>Brings <see cref="FindProblem"/> up to date.</summary>
@@ -66,6 +76,7 @@ internal sealed partial class HoldCondition(
         await _gate.WaitAsync(cancellationToken);
         try
         {
+            _holdsExpiration = await expiration.IsHoldingAsync(cancellationToken);
             var notices = changes.CombineWith(readers.Elsewhere?.Servers);
             if (!ownership.Settings.IsReadOnly && (notices != _notices || FindProblem() is not null))
             {

@@ -13,9 +13,19 @@ internal static class HoldNotice
     private static readonly Part Storage = new("deletions from its storage", "serve it read-only");
     private static readonly Part Replication = new("any replication", "pause its replication");
     private static readonly Part Tiers = new("writes to any tier of the original", "recall and remove its tiers");
+    private static readonly Part Expiration = new(
+        "lifecycle expiration, which will delete the restored objects that are due",
+        "run 'bleepstore storage resume-expiration'"
+    );
 
     /// <summary>Describes a running store. Returns null if nothing is held back.</summary>
-    public static StatusFinding? ForServer(CopyCause cause, bool holdsStorage, int destinations, string[] tiers)
+    public static StatusFinding? ForServer(
+        CopyCause cause,
+        bool holdsStorage,
+        int destinations,
+        string[] tiers,
+        bool holdsExpiration
+    )
     {
         List<Part> parts = holdsStorage ? [Storage] : [];
         if (destinations > 0)
@@ -29,6 +39,11 @@ internal static class HoldNotice
         {
             var noun = tiers.Length == 1 ? "tier" : "tiers";
             parts.Add(Tiers with { Held = $"writes to {noun} {string.Join(", ", tiers)}" });
+        }
+
+        if (holdsExpiration)
+        {
+            parts.Add(Expiration);
         }
 
         return parts.Count == 0 ? null : CreateFinding(Explain(cause), "It holds back", parts);

@@ -1,3 +1,4 @@
+using BleepStore.Maintenance.Lifecycle;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Maintenance.Snapshots;
 using BleepStore.Maintenance.Tiering;
@@ -20,6 +21,7 @@ internal sealed partial class StoreClaim(
     ClaimChecks checks,
     ReplicationControl replication,
     HoldCondition hold,
+    ExpirationHold expiration,
     BackupRunner backups,
     BackupOptions backupOptions,
     Func<IBackupTarget> openTarget,
@@ -45,6 +47,7 @@ internal sealed partial class StoreClaim(
         var heldTiers = tiers.All.Where(tier => tier.IsHeldBack).ToList();
         var destinations = await replication.ListHeldAsync(cancellationToken);
         var origin = await FindOriginAsync(cancellationToken);
+        var holdsExpiration = await expiration.IsHoldingAsync(cancellationToken);
         if (!isDryRun)
         {
             await ClaimPrimaryAsync(needsPrimary, cancellationToken);
@@ -55,6 +58,7 @@ internal sealed partial class StoreClaim(
                 await replication.TakeOverAsync(bucket, destination, cancellationToken);
             }
 
+            await expiration.ReleaseAsync(cancellationToken);
             await hold.UpdateAsync(cancellationToken);
             if (hold.FindProblem() is { } remaining)
             {
@@ -72,11 +76,12 @@ internal sealed partial class StoreClaim(
             needsPrimary,
             [.. heldTiers.Select(tier => tier.Name)],
             [.. destinations.Select(Describe)],
-            AdoptsBackups: origin is not null,
+            AdoptsBackups: origin is not (null or { Cause: CopyCause.Restored, Snapshots: [] }),
             await AdoptBackupsAsync(origin, isDryRun, cancellationToken)
         )
         {
             HasUnverifiedReplicas = destinations.Count > 0 || wasUnverified,
+            ResumesExpiration = holdsExpiration,
         };
 
         static ClaimedDestination Describe(HeldDestination held) =>
@@ -103,6 +108,10 @@ internal sealed partial class StoreClaim(
     private async Task<CopyOrigin?> FindOriginAsync(CancellationToken cancellationToken)
     {
         var origin = await CopyOrigin.FindAsync(metadata, cancellationToken);
+        if (origin is not null && origin.ClaimedBy != ownership.Clones.Home.Value)
+        {
+            origin = origin with { ClaimedAt = time.GetUtcNow() };
+        }
 
         // Release 0.4.0 recorded no snapshots for a copy. Its receipts are the original's until its own first backup.
         return origin is { Cause: CopyCause.Unknown, ClaimedBy: null }
