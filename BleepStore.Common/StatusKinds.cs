@@ -281,6 +281,11 @@ internal static class StatusKinds
         Run("If it replaces the original, stop the original and run", "storage claim --all"),
         check: "storage_ownership"
     );
+    public static readonly StatusKind StoreReplaced = Define(
+        "store_replaced",
+        Warning,
+        Run("If the copy is in use, stop this server, or at least run", "replication pause")
+    );
     public static readonly StatusKind OwnershipMismatch = Define(
         "ownership_mismatch",
         Error,

@@ -23,6 +23,7 @@ namespace BleepStore.Transfer;
 internal sealed record TransferSettings(
     BackupOptions Backup,
     string Location,
+    BackupDrives Drives,
     Func<IBackupTarget> OpenTarget,
     bool IsWritable
 );
@@ -49,6 +50,7 @@ internal static class TransferRegistration
         )
         {
             Location = settings.Location,
+            Drives = settings.Drives,
             Tiers = provider.GetRequiredService<StorageTiers>(),
             Jobs = provider.GetRequiredService<JobRunner>(),
             Clones = provider.GetRequiredService<CloneGuard>(),

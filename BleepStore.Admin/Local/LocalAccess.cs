@@ -144,6 +144,7 @@ internal sealed partial class LocalAccess(BleepStoreOptions options, TimeProvide
             PublicUrl = options.Console.S3Url,
             BackupTarget = backupTarget,
             BackupUsesManagedIdentity = options.Backup.UseManagedIdentity,
+            ComparesBackupFolders = true,
             ConfigurationFile = file,
             WorkingDirectory = StoreDirectory.Resolve("."),
             StorePath = store,

@@ -52,6 +52,9 @@ internal sealed record RuntimeRecord
 
     public required bool BackupUsesManagedIdentity { get; init; }
 
+    /// <summary>True if a backup request may carry the command's view of its folder. False for release 0.5.0.</summary>
+    public bool ComparesBackupFolders { get; init; }
+
     public required string? ConfigurationFile { get; init; }
 
     public required string WorkingDirectory { get; init; }

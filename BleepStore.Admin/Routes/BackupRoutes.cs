@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Text.Json.Serialization;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Values;
 using BleepStore.Provisioning.Startup;
@@ -14,6 +15,14 @@ internal sealed record BackupRequest : BackupTargetRequest
     public int? Keep { get; init; }
 
     public bool WithRootKey { get; init; }
+
+    // A server of release 0.5.0 rejects this field and the next.
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool AllowUnmounted { get; init; }
+
+    /// <summary>Where the target's path leads for a command on the server's host.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public FolderView? CallerView { get; init; }
 
     /// <summary>The maximum number of bytes to read per second, such as <c>50MiB</c>.</summary>
     public string? Rate { get; init; }
@@ -54,10 +63,24 @@ internal sealed class BackupRoutes(
 
         try
         {
-            var target = BackupLocations.OpenTarget(body.RequireTarget(), options, () =>
+            var name = body.RequireTarget();
+            if (body.CallerView?.ConflictsWith(FolderView.Find(name)) == true)
+            {
+                return AdminResponse.BadRequest(
+                    $"{name} is not the same folder for the server as for this command, because their mounts differ. "
+                        + "A service's private directories, such as /tmp and /var/tmp with PrivateTmp, are deleted when it stops. "
+                        + "Use another folder. If the server's folder is permanent, select it by passing --url."
+                );
+            }
+
+            var settings = new BackupSettings(body.Keep, body.WithRootKey, rate)
+            {
+                AllowsUnmounted = body.AllowUnmounted,
+            };
+            var target = BackupLocations.OpenTarget(name, options, environment.Variables, () =>
                 body.ResolveAccess(options.Backup.UseManagedIdentity, environment.Variables)
             );
-            return await jobs.TryStartAsync(target, new BackupSettings(body.Keep, body.WithRootKey, rate))
+            return await jobs.TryStartAsync(target, settings)
                 ? AdminResponse.Accepted(await ViewAsync(cancellationToken))
                 : AdminResponse.Conflict(
                     $"A backup to {jobs.Target} is running. Use GET /admin/backup for its status, or DELETE to cancel it."

@@ -60,12 +60,13 @@ internal static class LibrarySettings
         return new(
             options.Backup,
             BackupLocations.LocationOf(options),
+            BackupLocations.DrivesOf(options),
             OpenTarget,
             IsWritable: !options.Server.IsReadOnly
         );
 
         IBackupTarget OpenTarget() =>
-            BackupLocations.OpenTarget(options.Backup.Target ?? "", options, () =>
+            BackupLocations.OpenTarget(options.Backup.Target ?? "", options, environment.Variables, () =>
                 S3Access.Read(endpointUrl: null, region: null, options.Backup.UseManagedIdentity, environment.Variables)
             );
     }

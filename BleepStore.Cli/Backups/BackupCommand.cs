@@ -64,7 +64,12 @@ internal static class BackupCommand
         await using (store)
         {
             await RequireOwnerAsync(arguments, options, signals.Stop);
-            await using var target = BackupLocations.OpenTarget(arguments.Target, options, arguments.Access);
+            await using var target = BackupLocations.OpenTarget(
+                arguments.Target,
+                options,
+                environment,
+                arguments.Access
+            );
             var work = new BackupRunner(
                 store.Metadata,
                 store.Storage,
@@ -74,6 +79,7 @@ internal static class BackupCommand
             )
             {
                 Location = BackupLocations.LocationOf(options),
+                Drives = BackupLocations.DrivesOf(options),
                 Clones = store.Ownership.Clones,
                 Tiers = store.Tiers,
             };
@@ -84,6 +90,8 @@ internal static class BackupCommand
                 run.AddLimitation(store.Limitation);
                 var snapshot = await work.RunAsync(target, arguments.Settings, run, token);
                 report.ShowSnapshot(snapshot.Name, target.Name);
+                var replacement = await TimelineClaims.FindReplacementAsync(target, snapshot.Timeline, token);
+                run.AddLimitation(replacement?.ToString());
             }
         }
     }

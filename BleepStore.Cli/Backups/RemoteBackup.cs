@@ -7,6 +7,7 @@ using BleepStore.Configuration.Values;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Wire.Protocol;
+using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Backups.Buckets;
 using BleepStore.Transfer.Backups.Targets;
 
@@ -39,6 +40,10 @@ internal sealed class RemoteBackup(ServerTarget target, BackupArguments argument
             Target = arguments.Target,
             Keep = settings.Keep,
             WithRootKey = settings.WithRootKey,
+            AllowUnmounted = settings.AllowsUnmounted,
+            CallerView = target.Local is { Record.ComparesBackupFolders: true }
+                ? FolderView.Find(arguments.Target)
+                : null,
             Rate = settings.BytesPerSecond.ToString(CultureInfo.InvariantCulture),
         };
         var (run, _) = await RunJobAsync(client, "backup", request, stop);

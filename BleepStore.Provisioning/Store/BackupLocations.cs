@@ -16,11 +16,20 @@ internal static class BackupLocations
             ? $"{options.Metadata.Location}, {(options.Storage with { Disks = [] }).Location}"
             : "cluster";
 
+    public static BackupDrives DrivesOf(BleepStoreOptions options) =>
+        new(Path.GetDirectoryName(new DiskLocations(options).ListPath));
+
     /// <summary>Opens the folder or S3 location that a backup is written to.</summary>
-    /// <exception cref="BackupTargetException">The name is invalid, or the folder overlaps the storage directory.</exception>
-    public static IBackupTarget OpenTarget(string name, BleepStoreOptions options, Func<S3Access> access)
+    /// <exception cref="BackupTargetException">The name is invalid, or the folder is temporary or overlaps the storage directory.</exception>
+    public static IBackupTarget OpenTarget(
+        string name,
+        BleepStoreOptions options,
+        IReadOnlyDictionary<string, string> environment,
+        Func<S3Access> access
+    )
     {
         BackupTargets.RequireNoOverlap(name, new DiskLocations(options).All);
+        FolderView.RequireLasting(name, environment);
         return BackupTargets.Open(name, access);
     }
 }

@@ -1,3 +1,4 @@
+using BleepStore.Common;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Transfer.Backups.Targets;
 
@@ -41,6 +42,23 @@ internal sealed partial class BackupJobs : IAsyncDisposable
         return started is not null;
     }
 
+    /// <summary>Reports it in the status and the log if a copy has claimed to replace this store.</summary>
+    /// <param name="latest">This store's latest snapshot in the target.</param>
+    public async Task<StatusFinding?> CheckReplacementAsync(
+        IBackupTarget target,
+        SnapshotManifest latest,
+        CancellationToken cancellationToken
+    )
+    {
+        var finding = await TimelineClaims.FindReplacementAsync(target, latest.Timeline, cancellationToken);
+        if (_status.RecordReplacement(target.Name, finding))
+        {
+            Log.Replaced(_logger, finding!);
+        }
+
+        return finding;
+    }
+
     /// <summary>Cancels a running backup before the store is closed.</summary>
     public async ValueTask DisposeAsync() => await Slot.StopAsync();
 
@@ -58,6 +76,8 @@ internal sealed partial class BackupJobs : IAsyncDisposable
         {
             snapshot = await _work.RunAsync(target, settings, run, cancellationToken);
             Snapshot = snapshot.Name;
+            var replacement = await CheckReplacementAsync(target, snapshot, cancellationToken);
+            run.AddLimitation(replacement?.ToString());
         }
         finally
         {
@@ -101,6 +121,9 @@ internal sealed partial class BackupJobs : IAsyncDisposable
             long bytes,
             long damaged
         );
+
+        [LoggerMessage(8047, LogLevel.Warning, "{Notice}")]
+        public static partial void Replaced(ILogger logger, StatusFinding notice);
 
         [LoggerMessage(1243, LogLevel.Error, "Backup to {Target} failed: {Reason}")]
         public static partial void Failed(ILogger logger, string target, string reason);

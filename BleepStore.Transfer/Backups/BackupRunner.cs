@@ -24,7 +24,11 @@ internal sealed record BackupSettings(
     bool WithRootKey = false,
     long BytesPerSecond = 0,
     bool IsScheduled = false
-);
+)
+{
+    /// <summary>True to use a folder whose drive appears not to be mounted.</summary>
+    public bool AllowsUnmounted { get; init; }
+}
 
 /// <summary>
 /// Backs up a live store. It writes a point-in-time view of the metadata first, then the blobs that are not yet in the backup target, and
@@ -52,6 +56,8 @@ internal sealed class BackupRunner(
     /// The server's write queue. Null if the store is open read-only. A backup of a read-only store saves no <see cref="BackupReceipt"/>.
     /// </summary>
     public WriteQueue? Writes { get; init; }
+
+    public BackupDrives Drives { get; init; } = new(dataDirectory: null);
 
     public StorageTiers Tiers { get; init; } = StorageTiers.None;
 
@@ -88,18 +94,7 @@ internal sealed class BackupRunner(
 
         progress.Begin("checking the target");
         var repository = new BackupRepository(target);
-        if (
-            settings.IsScheduled
-            && await FindReceiptAsync(target, cancellationToken) is { } last
-            && (await repository.ListSnapshotsAsync(cancellationToken)).IsEmpty
-        )
-        {
-            throw new BackupTargetException(
-                $"{target.Name} has no snapshots, but this store wrote {last.Snapshot} there. Check that the target is mounted. "
-                    + $"To start over, run 'bleepstore backup {target.Name}'."
-            );
-        }
-
+        await RequirePresentAsync(repository, settings, cancellationToken);
         await RejectOwnBucketAsync(target, cancellationToken);
         await using var targetLock = new BackupLock(repository, time, Jobs);
         await targetLock.AcquireAsync(cancellationToken);
@@ -126,8 +121,10 @@ internal sealed class BackupRunner(
             time.GetUtcNow(),
             catalog.Packs.Select(pack => BackupLayout.RunOf(pack.File.Name)).Append(latest).Max(StringComparer.Ordinal)
         );
-        var timeline = previous?.Timeline ?? (latest is null ? Timelines.First : run);
         var location = await GetLocationAsync(cancellationToken);
+        var timeline = previous?.Timeline
+            ?? await Timelines.FindPrunedAsync(repository, metadata, location, cancellationToken)
+            ?? (latest is null ? Timelines.First : run);
         var sequence = metadata.PublishedSequence;
         var (manifest, outage) = await CopyAsync(catalog, parent, run, settings, progress, cancellationToken);
         var bootBase = await Timelines.ReadBootBaseAsync(metadata, manifest.HighestBoot, cancellationToken);
@@ -166,6 +163,28 @@ internal sealed class BackupRunner(
         return outage is null
             ? manifest
             : throw new BackupTargetException($"Snapshot {manifest.Name} is incomplete. {outage}");
+    }
+
+    private async Task RequirePresentAsync(
+        BackupRepository repository,
+        BackupSettings settings,
+        CancellationToken cancellationToken
+    )
+    {
+        var target = repository.Target;
+        var isEmpty = (await repository.ListSnapshotsAsync(cancellationToken)).IsEmpty;
+        if (target is FolderTarget)
+        {
+            Drives.RequireMounted(target.Name, isEmpty, settings.AllowsUnmounted);
+        }
+
+        if (isEmpty && settings.IsScheduled && await FindReceiptAsync(target, cancellationToken) is { } last)
+        {
+            throw new BackupTargetException(
+                $"{target.Name} has no snapshots, but this store wrote {last.Snapshot} there. Check that the target is mounted. "
+                    + $"To start over, run 'bleepstore backup {target.Name}'."
+            );
+        }
     }
 
     private async Task AdoptEarlierSnapshotsAsync(

@@ -81,8 +81,30 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
                 : new State(Failures: state.Failures)
         );
 
-    public IEnumerable<StatusFinding> ListFindings() =>
-        Assess(_state is { LeaderSince: { } since } state ? state.LastSuccess ?? since : null);
+    /// <summary>Records whether a target shows that a copy has replaced this store. Returns true if the finding is new.</summary>
+    public bool RecordReplacement(string target, StatusFinding? finding)
+    {
+        var isNew = finding is not null && finding.Message != _state.Replacement?.Message;
+
+        // Another target may just not have received a backup of the copy.
+        Update(state =>
+            finding is not null || state.ReplacedIn == target
+                ? state with
+                {
+                    Replacement = finding,
+                    ReplacedIn = target,
+                }
+                : state
+        );
+        return isNew;
+    }
+
+    public IEnumerable<StatusFinding> ListFindings()
+    {
+        var state = _state;
+        var findings = Assess(state.LeaderSince is { } since ? state.LastSuccess ?? since : null);
+        return state.Replacement is { } replacement ? findings.Append(replacement) : findings;
+    }
 
     /// <summary>Also finds an overdue backup on a server that does not take the scheduled backups itself.</summary>
     /// <param name="lastSuccess">The time of the store's last backup, from <see cref="BackupHistory"/>.</param>
@@ -126,6 +148,8 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
         DateTimeOffset? LeaderSince = null,
         bool HasFailed = false,
         bool IsTargetDown = false,
-        long Failures = 0
+        long Failures = 0,
+        StatusFinding? Replacement = null,
+        string? ReplacedIn = null
     );
 }

@@ -78,7 +78,12 @@ internal sealed class TimelineAdoption(BackupRepository repository, IMetadataSto
         {
             if (snapshot.Timeline != timeline && await IsAncestorAsync(snapshot, cancellationToken))
             {
-                return new TimelineLink(timeline, snapshot.Timeline, snapshot.Name);
+                return new TimelineLink(timeline, snapshot.Timeline, snapshot.Name)
+                {
+                    ClaimedAt = origin.ClaimedAt,
+                    Original = snapshot.Source,
+                    OriginalBoot = snapshot.HighestBoot,
+                };
             }
         }
 

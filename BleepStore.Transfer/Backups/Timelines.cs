@@ -42,7 +42,7 @@ internal static class Timelines
                     head.Source is { } source
                     && (
                         source.Location != location
-                        || await IsRolledBackAsync(metadata, head, source, cancellationToken)
+                        || await IsRolledBackAsync(metadata, head.Name, head.HighestBoot, source, cancellationToken)
                     )
                 )
             )
@@ -61,6 +61,35 @@ internal static class Timelines
         }
 
         return parent;
+    }
+
+    /// <summary>
+    /// Finds the timeline of an original whose snapshots a claimed copy has all adopted and pruned. In a new timeline, the original would
+    /// pass as an unrelated clone.
+    /// </summary>
+    public static async Task<string?> FindPrunedAsync(
+        BackupRepository repository,
+        IMetadataStore metadata,
+        string location,
+        CancellationToken cancellationToken
+    )
+    {
+        foreach (var link in (await repository.ReadLinksAsync(cancellationToken)).All.Reverse())
+        {
+            if (
+                link.Original is { } source
+                && source.Location == location
+                && !await IsRolledBackAsync(metadata, link.Through, link.OriginalBoot, source, cancellationToken)
+                && await repository
+                    .ReadManifestsAsync(cancellationToken)
+                    .AllAsync(snapshot => snapshot.Timeline != link.From, cancellationToken)
+            )
+            {
+                return link.From;
+            }
+        }
+
+        return null;
     }
 
     /// <summary>
@@ -114,20 +143,18 @@ internal static class Timelines
     // 3. The BackupReceipt, the store's record of its last snapshot, is outdated. This reveals a rollback within one server run.
     private static async Task<bool> IsRolledBackAsync(
         IMetadataStore metadata,
-        SnapshotManifest head,
+        string snapshot,
+        uint boot,
         SnapshotSource source,
         CancellationToken cancellationToken
     ) =>
         source.Sequence > (await metadata.ReadActivityAsync(cancellationToken)).LatestSequence
-        || (
-            source.BootBase != 0
-            && source.BootBase != await ReadBootBaseAsync(metadata, head.HighestBoot, cancellationToken)
-        )
+        || (source.BootBase != 0 && source.BootBase != await ReadBootBaseAsync(metadata, boot, cancellationToken))
         || (
             source.Receipt is { } property
             && string.CompareOrdinal(
                 (await BackupReceipt.FindAsync(metadata, property, cancellationToken))?.Snapshot,
-                head.Name
+                snapshot
             ) < 0
         );
 }
