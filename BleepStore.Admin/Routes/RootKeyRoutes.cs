@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using BleepStore.Metadata;
 using BleepStore.Provisioning.RootKeys;
 using BleepStore.S3.Authentication.Signatures;
@@ -37,7 +38,11 @@ internal sealed class RootKeyRoutes(
                     CancellationToken.None
                 )
                 : await serviceRotation.RotateAsync(replacesStoreKey, cancellationToken);
-            return AdminResponse.Ok(await ViewAsync(rewrapped, cancellationToken));
+            var view = await ViewAsync(rewrapped, cancellationToken);
+            var note =
+                $"Your saved copy of the root key is outdated. New backups need root key {view.Id}, so copy {view.Source} to another host. "
+                + "Earlier backups need the retired-ID.key files next to it.";
+            return AdminResponse.Ok(serviceRotation is null ? view with { Note = note } : view);
         }
         catch (Exception e) when (e is RootKeyException or KeyServiceException)
         {
@@ -81,7 +86,12 @@ internal sealed class RootKeyRoutes(
         int StoreKey,
         KmsKeyView[] KmsKeys,
         string[] Problems
-    );
+    )
+    {
+        /// <summary>What the operator must do after the rotation of a key file.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public string? Note { get; init; }
+    }
 
     /// <summary>SSE-KMS material that a key service has wrapped.</summary>
     internal sealed record KmsKeyView(string Name, string Id, string Source);

@@ -4,6 +4,7 @@ using BleepStore.Configuration.Sections;
 using BleepStore.Configuration.Values;
 using BleepStore.Maintenance;
 using BleepStore.Minio;
+using BleepStore.Provisioning.RootKeys;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Provisioning.Store;
 using BleepStore.S3;
@@ -60,6 +61,7 @@ internal static class LibrarySettings
         return new(
             options.Backup,
             BackupLocations.LocationOf(options),
+            RootKeyFile.DescribeSource(options, environment.Variables),
             BackupLocations.DrivesOf(options),
             OpenTarget,
             IsWritable: !options.Server.IsReadOnly

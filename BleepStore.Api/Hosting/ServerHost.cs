@@ -134,6 +134,7 @@ internal sealed partial class ServerHost : IAsyncDisposable
             application.Services.GetRequiredService<DrainState>().MarkReady();
             Volatile.Write(ref isStarted, true);
             server.LogStartup(environment.Terminal);
+            new StartupLog(options, environment).ReportRootKey(logger, store);
             return server;
         }
         catch

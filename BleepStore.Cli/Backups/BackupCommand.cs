@@ -82,6 +82,7 @@ internal static class BackupCommand
                 Drives = BackupLocations.DrivesOf(options),
                 Clones = store.Ownership.Clones,
                 Tiers = store.Tiers,
+                RootKeySource = RootKeyFile.DescribeSource(options, environment),
             };
             return await RunAsync("backup", report, BackUpAsync, signals.Stop);
 
@@ -145,6 +146,7 @@ internal static class BackupCommand
     public static async Task<int> VerifyAsync(
         BackupArguments arguments,
         bool mayRepair,
+        SavedKeyCheck keys,
         TextWriter output,
         TextWriter errors,
         CancellationToken cancellationToken
@@ -167,7 +169,11 @@ internal static class BackupCommand
         return await RunAsync(
             "verify",
             new CheckReport(output, errors, arguments.IsJson),
-            (run, token) => verification.RunAsync(mayRepair, run, token),
+            async (run, token) =>
+            {
+                await verification.RunAsync(mayRepair, run, token);
+                await keys.RunAsync(repository, run, token);
+            },
             signals.Stop
         );
     }

@@ -6,7 +6,9 @@ using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sources;
 using BleepStore.Configuration.Values;
+using BleepStore.Provisioning.RootKeys;
 using BleepStore.Provisioning.Startup;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Storage.CloudCredentials;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Backups.Targets;
@@ -63,6 +65,15 @@ internal sealed class BackupCommands(CommandBuilder cli)
     private readonly Option<bool> _withRootKey = new("--with-root-key")
     {
         Description = "Include the root key; anyone who can read the backup can then decrypt it",
+    };
+    private readonly Option<bool> _allowUnmounted = new("--allow-unmounted")
+    {
+        Description = "Back up to the folder even if its drive appears not to be mounted",
+    };
+    private readonly Option<string?> _rootKey = new("--root-key")
+    {
+        Description = "Saved root key to test; fails unless it opens the latest snapshot",
+        HelpName = "FILE",
     };
     private readonly Option<string?> _rate = new("--rate")
     {
@@ -134,7 +145,19 @@ internal sealed class BackupCommands(CommandBuilder cli)
         var command = WithTarget(
             "backup",
             "Back up all data incrementally to a folder or S3 bucket. The server can be running or stopped.",
-            [_keep, _withRootKey, _rate, _endpoint, _region, _managedIdentity, _json, _url, _config, _data],
+            [
+                _keep,
+                _withRootKey,
+                _allowUnmounted,
+                _rate,
+                _endpoint,
+                _region,
+                _managedIdentity,
+                _json,
+                _url,
+                _config,
+                _data,
+            ],
             (arguments, _, token) => BackupCommand.RunAsync(arguments, cli.Environment, cli.Output, cli.Errors, token)
         );
         command.Subcommands.Add(new BackupStatusCommand(cli).Create());
@@ -150,9 +173,16 @@ internal sealed class BackupCommands(CommandBuilder cli)
             WithTarget(
                 "verify",
                 "Read every snapshot and report what cannot be restored.",
-                [_repair, _endpoint, _region, _managedIdentity, _json, _config],
+                [_repair, _rootKey, _endpoint, _region, _managedIdentity, _json, _config],
                 (arguments, parsed, token) =>
-                    BackupCommand.VerifyAsync(arguments, parsed.GetValue(_repair), cli.Output, cli.Errors, token)
+                    BackupCommand.VerifyAsync(
+                        arguments,
+                        parsed.GetValue(_repair),
+                        CreateKeyCheck(arguments, parsed),
+                        cli.Output,
+                        cli.Errors,
+                        token
+                    )
             )
         );
         command.Subcommands.Add(
@@ -171,6 +201,38 @@ internal sealed class BackupCommands(CommandBuilder cli)
             )
         );
         return command;
+    }
+
+    private SavedKeyCheck CreateKeyCheck(BackupArguments arguments, ParseResult parsed)
+    {
+        try
+        {
+            var saved = parsed.GetValue(_rootKey) is { } file
+                ? RootKeyFile.Read(file) ?? throw new RootKeyException("The file does not exist.")
+                : null;
+            return new SavedKeyCheck(saved, Locate);
+        }
+        catch (Exception e) when (e is RootKeyException or ArgumentException)
+        {
+            throw new ConfigurationException($"{_rootKey.Name}: {e.Message}");
+        }
+
+        string? Locate(string id)
+        {
+            try
+            {
+                return RootKeyFile.Locate(
+                    id,
+                    ConfigurationLoader.Load(arguments.File, cli.Environment, arguments.Flags),
+                    cli.Environment
+                );
+            }
+            catch (ConfigurationException)
+            {
+                // A target can be verified on any host.
+                return null;
+            }
+        }
     }
 
     private Command Restore()
@@ -341,7 +403,10 @@ internal sealed class BackupCommands(CommandBuilder cli)
             ReadFlags(parsed),
             Find(parsed, _url),
             Find(parsed, _json),
-            new BackupSettings(keep, Find(parsed, _withRootKey), rate),
+            new BackupSettings(keep, Find(parsed, _withRootKey), rate)
+            {
+                AllowsUnmounted = Find(parsed, _allowUnmounted),
+            },
             () =>
                 S3Access.Read(
                     endpoint,

@@ -61,6 +61,9 @@ internal enum FindingKind
 
     /// <summary>The index of a disk lacks a shard that the disk should hold. Repairable.</summary>
     IndexMissing,
+
+    /// <summary>A restore continued without a record or secret that the backup could not provide.</summary>
+    RecordMissing,
 }
 
 /// <summary>The finding codes used in CLI and API output.</summary>
@@ -84,6 +87,7 @@ internal static class FindingCodes
             FindingKind.BlobOrphan => "blob-orphan",
             FindingKind.ShardDamaged => "shard-damaged",
             FindingKind.IndexMissing => "index-missing",
+            FindingKind.RecordMissing => "record-missing",
             _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "Unknown finding kind."),
         };
 }

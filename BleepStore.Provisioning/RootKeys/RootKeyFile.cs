@@ -107,6 +107,37 @@ internal static class RootKeyFile
             );
     }
 
+    /// <summary>Names the file or setting that holds a local root key.</summary>
+    public static string DescribeSource(BleepStoreOptions options, IReadOnlyDictionary<string, string> environment)
+    {
+        if (FromEnvironment(options, environment) is not { Length: > 0 } text)
+        {
+            return Path.GetFullPath(options.RootKeyPath);
+        }
+
+        var isDerived = options.Cluster is { } cluster && text == ClusterNode.DeriveRootKey(cluster.Secret);
+        return isDerived ? "cluster.secret" : EncryptionOptions.RootKeyVariable;
+    }
+
+    /// <summary>Names the place of a current or retired key. Returns null if this process cannot read it there.</summary>
+    public static string? Locate(string id, BleepStoreOptions options, IReadOnlyDictionary<string, string> environment)
+    {
+        try
+        {
+            var retired = Path.GetFullPath(RetiredPathOf(options.RootKeyPath, id));
+            if (Read(retired)?.Id == id)
+            {
+                return retired;
+            }
+
+            return Open(options, environment, mayCreate: false).Id == id ? DescribeSource(options, environment) : null;
+        }
+        catch (RootKeyException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Durably writes a key that was restored from a backup.</summary>
     /// <exception cref="RootKeyException">The file already exists or cannot be written.</exception>
     public static void Restore(string path, RootKey key)
@@ -138,7 +169,7 @@ internal static class RootKeyFile
 
             // Existing backups need the old key, so also save it as retired-<id>.key. The server never loads that file, and only the
             // operator deletes it.
-            var retired = RetiredPathOf(path, current);
+            var retired = RetiredPathOf(path, current.Id);
             if (!File.Exists(retired))
             {
                 Write(retired, current.ToHex());
@@ -169,10 +200,10 @@ internal static class RootKeyFile
         }
     }
 
-    private static bool IsRetired(string path, RootKey key) => File.Exists(RetiredPathOf(path, key));
+    private static bool IsRetired(string path, RootKey key) => File.Exists(RetiredPathOf(path, key.Id));
 
-    private static string RetiredPathOf(string path, RootKey key) =>
-        Path.Join(Path.GetDirectoryName(path), $"retired-{key.Id}.key");
+    private static string RetiredPathOf(string path, string id) =>
+        Path.Join(Path.GetDirectoryName(path), $"retired-{id}.key");
 
     private static void Remove(string path)
     {
@@ -187,7 +218,9 @@ internal static class RootKeyFile
         }
     }
 
-    private static RootKey? Read(string path)
+    /// <summary>Reads one key file. Returns null if it does not exist.</summary>
+    /// <exception cref="RootKeyException">The file is unreadable or malformed.</exception>
+    public static RootKey? Read(string path)
     {
         try
         {

@@ -1,4 +1,5 @@
 using BleepStore.Configuration;
+using BleepStore.Provisioning.RootKeys;
 using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Provisioning.Store;
@@ -29,6 +30,16 @@ internal sealed partial class StartupLog(BleepStoreOptions options, HostEnvironm
         LogRootChange(logger);
     }
 
+    /// <summary>Names the root key that the operator must save, unless a key service holds it.</summary>
+    public void ReportRootKey(ILogger logger, OpenedStore store)
+    {
+        if (store is { Metadata.IsDurable: true, RootKey: { IsProtected: false, Id: var id } })
+        {
+            var source = RootKeyFile.DescribeSource(options, environment.Variables);
+            LogRootKey(logger, id, source);
+        }
+    }
+
     [LoggerMessage(
         6002,
         LogLevel.Information,
@@ -45,6 +56,13 @@ internal sealed partial class StartupLog(BleepStoreOptions options, HostEnvironm
 
     [LoggerMessage(EventId = 4880, Message = "{Reason}")]
     private static partial void LogMigration(ILogger logger, LogLevel level, string reason);
+
+    [LoggerMessage(
+        9780,
+        LogLevel.Information,
+        "Using root key {Id} from {Source}. Keep a copy on another host: a full restore needs it, and backups omit it by default"
+    )]
+    private static partial void LogRootKey(ILogger logger, string id, string source);
 
     [LoggerMessage(6450, LogLevel.Warning, "{Warning}")]
     private static partial void LogLowCapacity(ILogger logger, string warning);

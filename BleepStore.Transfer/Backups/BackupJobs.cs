@@ -100,6 +100,11 @@ internal sealed partial class BackupJobs : IAsyncDisposable
         {
             Log.Ended(_logger, Target ?? "", run.State, tally.Records, tally.Blobs, tally.BytesRead, tally.Damaged);
         }
+
+        if (run.Limitation is { } note)
+        {
+            Log.Note(_logger, Target ?? "", note);
+        }
     }
 
     private static partial class Log
@@ -124,6 +129,9 @@ internal sealed partial class BackupJobs : IAsyncDisposable
 
         [LoggerMessage(8047, LogLevel.Warning, "{Notice}")]
         public static partial void Replaced(ILogger logger, StatusFinding notice);
+
+        [LoggerMessage(9781, LogLevel.Information, "Backup to {Target}: {Note}")]
+        public static partial void Note(ILogger logger, string target, string note);
 
         [LoggerMessage(1243, LogLevel.Error, "Backup to {Target} failed: {Reason}")]
         public static partial void Failed(ILogger logger, string target, string reason);

@@ -59,6 +59,9 @@ internal sealed class BackupRunner(
 
     public BackupDrives Drives { get; init; } = new(dataDirectory: null);
 
+    /// <summary>The file or setting that holds a local root key, for messages.</summary>
+    public string? RootKeySource { get; init; }
+
     public StorageTiers Tiers { get; init; } = StorageTiers.None;
 
     /// <summary>Runs the renewal of the target's lock. Null outside a server.</summary>
@@ -158,6 +161,10 @@ internal sealed class BackupRunner(
                 cancellationToken
             );
         }
+
+        progress.AddLimitation(
+            await RootKeyNotice.ForBackupAsync(repository, manifest, previous, RootKeySource, cancellationToken)
+        );
 
         // The snapshot is written anyway, so that the outage of a tier does not leave the other data unprotected.
         return outage is null
