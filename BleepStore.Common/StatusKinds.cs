@@ -239,6 +239,11 @@ internal static class StatusKinds
         Run("Fix the cause that the server log gives, and run", "backup"),
         check: "backup"
     );
+    public static readonly StatusKind BackupDamaged = Define(
+        "backup_damaged",
+        Error,
+        Read("Back up to that target again, which repairs what it can.", "docs/operate/backup.md#verify-a-backup")
+    );
     public static readonly StatusKind BackupOverdue = Define(
         "backup_overdue",
         Error,
