@@ -1,5 +1,7 @@
 using System.Globalization;
 using BleepStore.Tests.Cluster.Faults;
+using BleepStore.Tests.Deployment.Packaging;
+using BleepStore.Tests.EndToEnd.Upgrades;
 using BleepStore.Tests.Faults.Lifetime;
 using BleepStore.Tests.Faults.Operators;
 using BleepStore.Tests.Metadata.Simulation.Clusters;
@@ -10,7 +12,7 @@ using Xunit.Runner.InProc.SystemConsole;
 
 namespace BleepStore.Tests;
 
-/// <summary>Entry point of the test runner and of its mutation and fault worker processes.</summary>
+/// <summary>Entry point of the test runner and of its build, mutation and fault worker processes.</summary>
 internal static class Program
 {
     public static Task<int> Main(string[] args)
@@ -30,7 +32,7 @@ internal static class Program
             );
         }
 
-        if (args.Contains(TestSelection.Smoke))
+        if (TestSelection.RunningPart == TestSelection.NameOf(Parts.Smoke))
             ServerUsage.Shared.Budget = ServerUsage.DefaultRunBudget;
 
         // A mutant is expected to break invariants.
@@ -52,9 +54,16 @@ internal static class Program
                 Console.Out,
                 Console.Error
             ),
+            ["build-release", var directory] => BuildAsync(ReleaseBuild.BuildAsync(directory)),
+            ["build-previous-release"] => BuildAsync(PreviousRelease.GetExecutableAsync()),
             _ when args.Any(arg => arg is "--server" or "--internal-msbuild-node") =>
                 TestPlatformTestFramework.RunAsync(args, SelfRegisteredExtensions.AddSelfRegisteredExtensions),
-            _ when args.Any(TestSelection.IsOption) => ConsoleRunner.Run(TestSelection.Apply(args)),
-            _ => ConsoleRunner.Run(ReleaseAttribute.Apply(args)),
+            _ => ConsoleRunner.Run(args),
         };
+
+    private static async Task<int> BuildAsync(Task<string> build)
+    {
+        await Console.Out.WriteLineAsync($"Built {await build}");
+        return 0;
+    }
 }

@@ -5,6 +5,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.AppHost;
 
 /// <summary>The AppHost as a user starts it without a dashboard.</summary>
+[Part(Parts.Processes)]
 public sealed class AppHostProcessTests
 {
     [Fact]

@@ -32,6 +32,7 @@ public sealed class AzureDeploymentTests : IDisposable
         Should.Throw<SettingException>(() => Select(arguments)).Message.ShouldContain(message);
 
     [Theory]
+    [Part(Parts.Processes)]
     [InlineData("--azure:deployment=single-volume", null)]
     [InlineData("--profile=events", "{redis.connectionString}")]
     public async Task The_single_volume_deployment_keeps_its_volume_and_credentials(string argument, string? redis)

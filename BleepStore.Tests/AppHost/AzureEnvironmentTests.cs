@@ -12,6 +12,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.AppHost;
 
 /// <summary>Starts servers with the environment that <c>app.bicep</c> deploys. PostgreSQL and Azurite require TLS, and the servers have only a managed identity.</summary>
+[Part(Parts.Services)]
 public sealed class AzureEnvironmentTests
 {
     private const string Identity = "bleepstore-identity";

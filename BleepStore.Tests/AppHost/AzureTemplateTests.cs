@@ -4,6 +4,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.AppHost;
 
 /// <summary>Compiles the Bicep files that the committed manifest refers to.</summary>
+[Part(Parts.Processes)]
 public sealed class AzureTemplateTests
 {
     private static Task<JsonNode> Platform =>

@@ -8,6 +8,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.AppHost;
 
 /// <summary>Runs the hosting package's bucket settings, seed folders and limited keys under Aspire.</summary>
+[Part(Parts.Processes)]
 public sealed class BucketGraphTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -4,6 +4,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.AppHost;
 
 /// <summary>Detection of the container runtime, with a script in place of Docker.</summary>
+[Part(Parts.Processes)]
 public sealed class ContainerEngineTests
 {
     private static readonly string[] Arguments =

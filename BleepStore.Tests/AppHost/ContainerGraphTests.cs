@@ -18,6 +18,7 @@ namespace BleepStore.Tests.AppHost;
 public sealed class ContainerGraphTests
 {
     [Theory]
+    [Part(Parts.Processes)]
     [InlineData("embedded", "bleepstore", "")]
     [InlineData("events", "bleepstore", "redis rabbitmq kafka")]
     [InlineData("gateway", "bleepstore bleepstore-2 upstream", "postgres")]
@@ -65,6 +66,7 @@ public sealed class ContainerGraphTests
     }
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task Every_server_accepts_the_containers_connection_strings_and_publishes_to_all_brokers()
     {
         using var data = new TemporaryDirectory();
@@ -104,6 +106,7 @@ public sealed class ContainerGraphTests
     }
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task Only_servers_are_at_the_top_of_the_dashboard_and_each_dependency_is_under_its_first_user()
     {
         using var data = new TemporaryDirectory();

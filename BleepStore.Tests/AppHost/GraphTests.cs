@@ -1,6 +1,7 @@
 namespace BleepStore.Tests.AppHost;
 
 /// <summary>Runs the default profile under Aspire.</summary>
+[Part(Parts.Processes)]
 public sealed class GraphTests
 {
     [Fact]

@@ -30,6 +30,7 @@ public sealed class LocalClusterTests : IDisposable
     }
 
     [Fact]
+    [Part(Parts.Cluster)]
     public void A_cluster_created_without_containers_keeps_its_own_etcd()
     {
         if (InstalledPrograms.Find("etcd") is null)

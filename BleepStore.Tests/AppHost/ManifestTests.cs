@@ -10,6 +10,7 @@ namespace BleepStore.Tests.AppHost;
 public sealed class ManifestTests
 {
     [Fact]
+    [Part(Parts.Processes)]
     public async Task The_committed_manifest_matches_the_graph()
     {
         // Write it next to the committed manifest, because its paths are relative.

@@ -7,6 +7,7 @@ using Aspire.Hosting.Testing;
 namespace BleepStore.Tests.AppHost;
 
 /// <summary>Tests <c>examples/Photos.AppHost</c>, an Aspire application that uses BleepStore.</summary>
+[Part(Parts.Processes)]
 public sealed class PhotosExampleTests
 {
     [Fact]

@@ -4,7 +4,7 @@ using Aspire.Hosting.ApplicationModel;
 namespace BleepStore.Tests.AppHost;
 
 /// <summary>Runs the <c>sites</c> profile under Aspire.</summary>
-[Release]
+[Part(Parts.Integrations)]
 public sealed class SitesGraphTests
 {
     private const string Bucket = "replicated";

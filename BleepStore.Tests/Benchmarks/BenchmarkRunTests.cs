@@ -5,6 +5,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Benchmarks;
 
 /// <summary>The benchmark program runs without errors and fails if one occurs. Performance is not asserted.</summary>
+[Part(Parts.Processes)]
 public sealed class BenchmarkRunTests
 {
     private static readonly string Program = Path.Combine(
@@ -19,7 +20,7 @@ public sealed class BenchmarkRunTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    [Release]
+    [Part(Parts.LongClusters)]
     public async Task The_short_run_of_all_performance_targets_has_no_errors()
     {
         using var directory = new TemporaryDirectory();
@@ -76,7 +77,7 @@ public sealed class BenchmarkRunTests
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.LongClusters)]
     public async Task A_scale_scenario_runs_against_real_servers_and_prints_its_targets()
     {
         if (!Directory.Exists("/usr/lib/postgresql"))
@@ -92,7 +93,7 @@ public sealed class BenchmarkRunTests
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.LongClusters)]
     public async Task The_hot_key_scenario_reads_its_counter_back_from_the_provider()
     {
         if (!Directory.Exists("/usr/lib/postgresql"))
@@ -126,7 +127,7 @@ public sealed class BenchmarkRunTests
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.LongClusters)]
     public async Task The_rebuild_benchmark_rebuilds_real_shards_in_both_stores()
     {
         var result = await ToolProcess.RunAsync(
@@ -139,7 +140,7 @@ public sealed class BenchmarkRunTests
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.LongClusters)]
     public async Task The_replication_benchmark_prints_each_figure_beside_its_target()
     {
         TestRequirement.Program("minio", "conda-forge's minio-server");
@@ -171,7 +172,7 @@ public sealed class BenchmarkRunTests
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.LongClusters)]
     public async Task The_job_comparison_prints_a_ratio_for_each_job()
     {
         TestRequirement.Program("minio", "conda-forge's minio-server");
@@ -200,7 +201,7 @@ public sealed class BenchmarkRunTests
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.LongClusters)]
     public async Task The_tiering_benchmark_prints_each_figure_beside_its_target()
     {
         TestRequirement.Program("minio", "conda-forge's minio-server");

@@ -7,6 +7,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Cli;
 
 /// <summary><c>bleepstore dev</c> runs a local cluster.</summary>
+[Part(Parts.Processes)]
 public sealed class DevCommandTests
 {
     [Fact]

@@ -205,6 +205,7 @@ public sealed class EverydayCommandTests
     }
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task Root_does_not_write_to_the_store_or_backup_of_another_user()
     {
         Assert.SkipUnless(
@@ -311,6 +312,7 @@ public sealed class EverydayCommandTests
     }
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task Bash_completes_commands_and_options()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "The test needs bash.");
@@ -326,6 +328,7 @@ public sealed class EverydayCommandTests
     }
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task A_default_zsh_loads_the_completion()
     {
         Assert.SkipUnless(File.Exists("/usr/bin/zsh"), "The test needs zsh.");

@@ -5,6 +5,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Cli;
 
 /// <summary>The runtime file of a real server process.</summary>
+[Part(Parts.Processes)]
 public sealed class RuntimeFileProcessTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

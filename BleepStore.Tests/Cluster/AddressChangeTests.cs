@@ -7,7 +7,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Cluster;
 
 /// <summary>Runs the procedures in docs/operate/move.md#move-cluster-nodes.</summary>
-[Slow]
+[Part(Parts.Cluster)]
 public sealed class AddressChangeTests
 {
     private static readonly byte[] Body = TestBytes.Make(600_000);
@@ -44,7 +44,7 @@ public sealed class AddressChangeTests
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.LongClusters)]
     public async Task Two_nodes_of_a_Raft_cluster_swap_addresses()
     {
         await using var cluster = new InProcessCluster(count: 3);
@@ -56,7 +56,7 @@ public sealed class AddressChangeTests
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.LongClusters)]
     public async Task A_Raft_cluster_moves_one_node_then_the_drives_of_another_and_then_all_nodes()
     {
         await using var cluster = new InProcessCluster(count: 3);
@@ -91,7 +91,7 @@ public sealed class AddressChangeTests
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.LongClusters)]
     public async Task All_nodes_with_an_external_etcd_change_their_addresses_at_once()
     {
         await using var etcd = await EtcdServer.StartForClusterAsync();

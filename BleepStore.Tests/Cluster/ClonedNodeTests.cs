@@ -8,7 +8,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Cluster;
 
 /// <summary>A copy of a running node never serves the original's disk, whatever an operator changes in its configuration.</summary>
-[Slow]
+[Part(Parts.Cluster)]
 public sealed class ClonedNodeTests
 {
     private const string CloneId = "clone";
@@ -34,7 +34,7 @@ public sealed class ClonedNodeTests
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.LongClusters)]
     public async Task A_clone_joins_a_database_cluster_only_with_a_new_ID_and_empty_directories()
     {
         await using var cluster = await DatabaseCluster.CreateAsync(count: 2);

@@ -5,7 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Cluster;
 
 /// <summary><c>bleepstore check</c> on one node covers the whole cluster.</summary>
-[Slow]
+[Part(Parts.Cluster)]
 public sealed class ClusterCheckTests
 {
     [Fact]

@@ -9,7 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Cluster;
 
 /// <summary>Status, health probes, metrics and logs reflect the actual state of a cluster.</summary>
-[Slow]
+[Part(Parts.Cluster)]
 public sealed class ClusterHealthTests
 {
     private const int Objects = 4;

@@ -7,6 +7,7 @@ namespace BleepStore.Tests.Cluster;
 /// Kills cluster nodes in turn while clients write through all of them. Every third node restarts with no data. Writes that one node
 /// acknowledged are read through the other nodes. <c>BLEEPSTORE_LONG=1</c> kills 200 times.
 /// </summary>
+[Part(Parts.Smoke)]
 public sealed class ClusterKillTests(ITestOutputHelper output)
 {
     private static readonly int Rounds = Environment.GetEnvironmentVariable("BLEEPSTORE_LONG") == "1" ? 200 : 3;
@@ -28,7 +29,6 @@ public sealed class ClusterKillTests(ITestOutputHelper output)
     }
 
     [Fact]
-    [Smoke]
     public async Task Killed_and_wiped_nodes_lose_no_acknowledged_writes()
     {
         await using var cluster = await ThreeNodeCluster.StartAsync(Token);

@@ -13,6 +13,7 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.Cluster;
 
 /// <summary>Adds and removes nodes with the CLI while clients write. The first node starts from a standalone store.</summary>
+[Part(Parts.Cluster)]
 public sealed class ClusterMembersTests(TestServerFixture upstream) : IAsyncLifetime, IClassFixture<TestServerFixture>
 {
     private const int Machines = 3;

@@ -10,7 +10,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Cluster;
 
 /// <summary>Runs the procedures in docs/operate/cluster.md on a one-node cluster with encrypted objects.</summary>
-[Slow]
+[Part(Parts.Cluster)]
 public sealed class ClusterProcedureTests : IAsyncDisposable
 {
     private const string NewSecret = "another-secret-for-this-cluster-0123456789";

@@ -5,6 +5,7 @@ using BleepStore.Tests.Faults.Crash;
 namespace BleepStore.Tests.Cluster;
 
 /// <summary>After most nodes have permanently failed, one node recovers from its own data and other nodes rejoin it.</summary>
+[Part(Parts.Cluster)]
 public sealed class ClusterRecoveryTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -12,7 +12,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Cluster;
 
 /// <summary>Tells a copy of a Raft cluster from a cluster whose nodes have moved (ADR 56).</summary>
-[Slow]
+[Part(Parts.Cluster)]
 public sealed class CopiedClusterTests
 {
     private const string Files = TestDeployment.Bucket;

@@ -130,7 +130,7 @@ public sealed class DistributedWorkTests : IAsyncDisposable
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task Objects_with_the_code_8_plus_3_are_moved_by_their_receivers_and_survive_a_lost_node()
     {
         await _nodes.DisposeAsync();

@@ -6,6 +6,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Cluster;
 
 /// <summary>Servers form a cluster from a DNS name alone. The name is in a hosts file that only they see.</summary>
+[Part(Parts.Cluster)]
 public sealed class DnsClusterTests : IAsyncLifetime
 {
     private const int Machines = 3;

@@ -10,6 +10,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace BleepStore.Tests.Cluster;
 
 /// <summary>Cluster membership stored in an external etcd. The tests use a real etcd.</summary>
+[Part(Parts.Cluster)]
 public sealed class ExternalEtcdMembershipTests : IAsyncLifetime
 {
     private static readonly ClusterPeer[] Peers =

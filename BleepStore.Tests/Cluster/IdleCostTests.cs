@@ -48,7 +48,7 @@ public sealed class IdleCostTests : IAsyncDisposable
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task A_node_polls_at_most_half_as_much_again_with_16_nodes_and_every_peer_with_up_to_7()
     {
         var nodes = new List<ClusterDisks>();

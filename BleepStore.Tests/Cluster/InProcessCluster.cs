@@ -13,6 +13,7 @@ internal sealed class InProcessCluster : IAsyncDisposable
 
     public InProcessCluster(int count)
     {
+        TestSelection.RequireClusterPart();
         ThreeNodeCluster.RequireEtcd();
         Nodes =
         [

@@ -4,6 +4,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Cluster;
 
 /// <summary>Tests a cluster node on a host where etcd is not installed.</summary>
+[Part(Parts.Processes)]
 public sealed class MissingEtcdTests
 {
     [Fact]

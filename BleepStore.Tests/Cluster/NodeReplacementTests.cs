@@ -9,7 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Cluster;
 
 /// <summary>Runs the replacement procedure in docs/operate/cluster.md with real etcd members.</summary>
-[Slow]
+[Part(Parts.Cluster)]
 public sealed class NodeReplacementTests
 {
     [Fact]

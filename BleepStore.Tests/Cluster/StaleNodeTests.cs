@@ -10,6 +10,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace BleepStore.Tests.Cluster;
 
 /// <summary>Tests a rolled-back node with real servers and etcd.</summary>
+[Part(Parts.Cluster)]
 public sealed class StaleNodeTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

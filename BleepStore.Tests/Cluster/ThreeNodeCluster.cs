@@ -18,6 +18,7 @@ internal sealed class ThreeNodeCluster : IAsyncDisposable
     )
     {
         RequireEtcd();
+        TestSelection.RequireClusterPart();
         var machines = new ThreeNodeCluster();
         for (var index = 0; index < 3; index++)
             Directory.CreateDirectory(machines.FolderOf(index));

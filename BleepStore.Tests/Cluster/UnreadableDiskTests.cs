@@ -5,6 +5,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Cluster;
 
 /// <summary>Tests a server that may not read its disks. They look lost, but the remedy for lost disks would give up their data.</summary>
+[Part(Parts.Processes)]
 public sealed class UnreadableDiskTests
 {
     // Root may read everything, and the server does not check its permissions. As in many containers, this user has no name.

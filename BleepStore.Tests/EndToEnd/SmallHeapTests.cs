@@ -15,6 +15,7 @@ namespace BleepStore.Tests.EndToEnd;
 /// A server process with a 256 MiB heap keeps serving one account while another sends the largest form of every request on 200 connections.
 /// Routes with small bodies share a round. <c>BLEEPSTORE_LONG=1</c> gives every route its own round.
 /// </summary>
+[Part(Parts.Processes)]
 public sealed class SmallHeapTests
 {
     private const int Connections = 200;

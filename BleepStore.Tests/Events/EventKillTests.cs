@@ -12,6 +12,7 @@ namespace BleepStore.Tests.Events;
 /// Kills the server and the broker in turn while clients write. Acknowledged changes have an event, rejected ones have none, and each key's events stay in
 /// order. An independent client reads the events. <c>BLEEPSTORE_LONG=1</c> makes 100,000 changes per broker.
 /// </summary>
+[Part(Parts.Faults)]
 public sealed class EventKillTests(ITestOutputHelper output)
 {
     private const int Writers = 8;

@@ -177,7 +177,7 @@ public abstract class EventSinkContract(SharedBrokers brokers)
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.Integrations)]
     public async Task A_broker_that_never_responds_is_reported_as_unavailable()
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);

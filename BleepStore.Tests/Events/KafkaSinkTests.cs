@@ -6,7 +6,7 @@ using Confluent.Kafka;
 namespace BleepStore.Tests.Events;
 
 /// <summary>The sink for Kafka.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class KafkaSinkTests(SharedBrokers brokers) : EventSinkContract(brokers)
 {
     protected override string Kind => "kafka";

@@ -8,6 +8,7 @@ using NATS.Client.JetStream.Models;
 namespace BleepStore.Tests.Events;
 
 /// <summary>The sink for NATS.</summary>
+[Part(Parts.Services)]
 public sealed class NatsSinkTests(SharedBrokers brokers) : EventSinkContract(brokers)
 {
     protected override string Kind => "nats";

@@ -8,6 +8,8 @@ using RabbitMQ.Client;
 namespace BleepStore.Tests.Events;
 
 /// <summary>The sink for RabbitMQ.</summary>
+[Part(Parts.Services)]
+[LongRun]
 public sealed class RabbitMqSinkTests(SharedBrokers brokers) : EventSinkContract(brokers)
 {
     protected override string Kind => "rabbitmq";

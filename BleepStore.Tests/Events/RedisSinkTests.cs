@@ -7,6 +7,7 @@ using BleepStore.Tests.Events.Brokers;
 namespace BleepStore.Tests.Events;
 
 /// <summary>The sink for Redis.</summary>
+[Part(Parts.Services)]
 public sealed class RedisSinkTests(SharedBrokers brokers) : EventSinkContract(brokers)
 {
     protected override string Kind => "redis";
@@ -58,7 +59,7 @@ public sealed class RedisSinkTests(SharedBrokers brokers) : EventSinkContract(br
         RedisAddress.IsValid(text).ShouldBeFalse();
 
     [Fact]
-    [Smoke]
+    [Part(Parts.Smoke)]
     public async Task A_stream_can_be_trimmed_to_a_maximum_length()
     {
         var broker = await GetBrokerAsync();

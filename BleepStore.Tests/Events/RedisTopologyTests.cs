@@ -6,6 +6,7 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.Events;
 
 /// <summary>The Redis sink with failover, Redis Cluster and TLS.</summary>
+[Part(Parts.Services)]
 public sealed class RedisTopologyTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

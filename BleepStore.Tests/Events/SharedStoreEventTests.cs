@@ -18,6 +18,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Events;
 
 /// <summary>Streaming, backpressure, health and redrives work on every server of a shared store.</summary>
+[Part(Parts.Services)]
 public sealed class SharedStoreEventTests : IAsyncDisposable
 {
     private readonly TemporaryDirectory _directory = new();

@@ -9,7 +9,7 @@ using BleepStore.Tests.Events.Brokers;
 namespace BleepStore.Tests.Events;
 
 /// <summary>Every sink verifies the broker's certificate before it sends any data.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class SinkTlsContractTests : IDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);

@@ -5,6 +5,7 @@ using BleepStore.Tests.Events.Brokers;
 namespace BleepStore.Tests.Events;
 
 /// <summary>The sink for webhooks.</summary>
+[Part(Parts.Services)]
 public sealed class WebhookSinkTests(SharedBrokers brokers) : EventSinkContract(brokers)
 {
     protected override string Kind => "webhook";

@@ -6,6 +6,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Faults;
 
 /// <summary>When connections exceed the open file limit, some are rejected and existing clients are unaffected.</summary>
+[Part(Parts.Faults)]
 public sealed class DescriptorTests(ITestOutputHelper output)
 {
     private const int MaximumDescriptors = 1024;

@@ -4,6 +4,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Faults;
 
 /// <summary>A failed fsync terminates the process, because only a restart reveals the state of the disk. No acknowledged write is lost.</summary>
+[Part(Parts.Faults)]
 public sealed class FailedSyncTests(ITestOutputHelper output)
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

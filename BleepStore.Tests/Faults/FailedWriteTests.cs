@@ -4,6 +4,7 @@ using BleepStore.Tests.Faults.Crash;
 namespace BleepStore.Tests.Faults;
 
 /// <summary>A disk read or write error fails only the affected request, with an S3 error.</summary>
+[Part(Parts.Faults)]
 public sealed class FailedWriteTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

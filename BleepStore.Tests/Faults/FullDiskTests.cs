@@ -4,6 +4,7 @@ using BleepStore.Tests.Faults.Crash;
 namespace BleepStore.Tests.Faults;
 
 /// <summary>On a full disk, writes return an S3 error, reads and deletes continue, and freed space is reused without a restart.</summary>
+[Part(Parts.Faults)]
 public sealed class FullDiskTests(ITestOutputHelper output)
 {
     private const int MiB = 1 << 20;

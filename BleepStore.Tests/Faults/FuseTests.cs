@@ -5,7 +5,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Faults;
 
 /// <summary>On the FUSE file systems that self-hosters use, the server either works or refuses to start with the cause.</summary>
-[Release]
+[Part(Parts.LongFaults)]
 public sealed class FuseTests : IAsyncDisposable
 {
     private const string NetworkWarning = "is on a network file system";

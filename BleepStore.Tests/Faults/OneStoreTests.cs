@@ -4,6 +4,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Faults;
 
 /// <summary>Only one process can open a store, metadata and object data must match, and restoring older metadata never deletes object data.</summary>
+[Part(Parts.Faults)]
 public sealed class OneStoreTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -6,7 +6,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Faults;
 
 /// <summary>One of a pool's three disks is a real ext4 or XFS file system that hangs or fails. The server uses its default timeouts.</summary>
-[Release]
+[Part(Parts.LongFaults)]
 public sealed class SickDiskTests : IAsyncDisposable
 {
     private readonly PoolDeployment _store = new(disks: 3, "1+2");

@@ -8,6 +8,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Faults;
 
 /// <summary>A store is whole after one <c>rsync -a</c> while it is busy, and another without <c>--delete</c> after it has stopped.</summary>
+[Part(Parts.Faults)]
 public sealed class TwoPassCopyTests : IDisposable
 {
     private const int Seed = 65;

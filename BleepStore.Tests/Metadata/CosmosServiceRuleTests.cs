@@ -12,6 +12,7 @@ namespace BleepStore.Tests.Metadata;
 
 /// <summary>The Cosmos DB engine's handling of substatus codes, throttling and container settings.</summary>
 [Collection(nameof(NonParallel))]
+[Part(Parts.Services)]
 public sealed class CosmosServiceRuleTests
 {
     private static readonly RowKey[] Keys = [.. Enumerable.Range(0, 1000).Select(i => RowKeys.Bucket($"{i}"))];

@@ -18,6 +18,7 @@ public sealed class EtcdAccessTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task Certificate_and_password_authentication_succeeds_and_an_expired_token_is_replaced()
     {
         using var directory = new TemporaryDirectory();

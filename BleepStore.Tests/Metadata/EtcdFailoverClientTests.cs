@@ -9,6 +9,7 @@ using Google.Protobuf;
 namespace BleepStore.Tests.Metadata;
 
 /// <summary>Tests etcd member selection while the nearest member is unavailable.</summary>
+[Part(Parts.Cluster)]
 public sealed class EtcdFailoverClientTests
 {
     private static readonly ByteString Key = ByteString.CopyFromUtf8("who");

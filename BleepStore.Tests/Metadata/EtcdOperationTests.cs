@@ -19,6 +19,7 @@ public sealed class EtcdOperationTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task A_user_limited_to_the_prefix_keeps_working_when_other_users_change()
     {
         using var directory = new TemporaryDirectory();
@@ -64,6 +65,7 @@ public sealed class EtcdOperationTests
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task A_full_etcd_serves_reads_and_accepts_writes_after_the_documented_recovery()
     {
         await using var etcd = await EtcdServer.StartWithAsync(
@@ -112,6 +114,7 @@ public sealed class EtcdOperationTests
             .ShouldBe(isRetried);
 
     [Theory]
+    [Part(Parts.Services)]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Paging_through_a_large_range_returns_every_row_without_visiting_the_whole_range_each_time(
@@ -166,6 +169,7 @@ public sealed class EtcdOperationTests
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task A_read_that_needs_several_transactions_sees_one_revision()
     {
         await using var rows = await OpenAsync(

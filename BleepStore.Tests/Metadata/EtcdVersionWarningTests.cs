@@ -33,6 +33,7 @@ public sealed class EtcdVersionWarningTests
             .ShouldStartWith("etcd 3.4.23 and 3.5.16 can return stale reads");
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task The_etcd_engine_checks_the_version_at_startup_although_a_member_is_down()
     {
         using var directory = new TemporaryDirectory();

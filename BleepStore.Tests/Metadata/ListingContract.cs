@@ -47,7 +47,7 @@ public abstract class ListingContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task Pages_of_any_size_add_up_to_one_full_scan_of_10000_keys()
     {
         var keys = Enumerable

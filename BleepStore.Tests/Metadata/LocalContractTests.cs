@@ -13,7 +13,7 @@ public sealed class LocalMultipartTests : MultipartContract<LocalEngine>;
 public sealed class LocalListingTests : ListingContract<LocalEngine>;
 
 /// <summary>The contract on the <c>local</c> engine, which runs the shared engine on a JSON Lines journal.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class LocalFreshnessTests : FreshnessContract<LocalEngine>;
 
 /// <summary>The contract on the <c>local</c> engine, which runs the shared engine on a JSON Lines journal.</summary>

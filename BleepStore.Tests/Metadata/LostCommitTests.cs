@@ -11,7 +11,7 @@ namespace BleepStore.Tests.Metadata;
 /// Despite lost or delayed commits, each write replaces exactly the object that its condition names, acknowledged writes persist, and the bucket's
 /// counters are correct.
 /// </summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class LostCommitTests
 {
     private const string Bucket = "bucket";

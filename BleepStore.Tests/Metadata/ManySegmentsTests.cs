@@ -4,6 +4,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Tests.Metadata;
 
 /// <summary>Versions with many segments, on an engine that allows only 100 rows per commit.</summary>
+[Part(Parts.Services)]
 public sealed class ManySegmentsDeletionTests : StoreTest<DynamoEngine>
 {
     [Fact]

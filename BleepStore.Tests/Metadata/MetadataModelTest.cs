@@ -13,7 +13,8 @@ namespace BleepStore.Tests.Metadata;
 /// Runs random commands on two engines and compares every outcome and the final query results. A failure prints its seed.
 /// <c>BLEEPSTORE_MODEL_SEED</c> sets the first seed, and <c>BLEEPSTORE_MODEL_RUNS</c> sets the number of runs.
 /// </summary>
-[Slow]
+[Part(Parts.Slow)]
+[LongRun]
 public sealed class MetadataModelTest
 {
     private const int Steps = 400;

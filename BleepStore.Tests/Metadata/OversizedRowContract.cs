@@ -43,6 +43,7 @@ public abstract class OversizedRowContract<TEngine> : StoreTest<TEngine>
 }
 
 /// <summary>The row size limit of DynamoDB.</summary>
+[Part(Parts.Services)]
 public sealed class DynamoOversizedRowTests : OversizedRowContract<DynamoEngine>
 {
     [Fact]
@@ -65,10 +66,13 @@ public sealed class DynamoOversizedRowTests : OversizedRowContract<DynamoEngine>
 }
 
 /// <summary>The row size limit of Cosmos DB.</summary>
+[Part(Parts.Services)]
 public sealed class CosmosOversizedRowTests : OversizedRowContract<CosmosEngine>;
 
 /// <summary>The row size limit of Firestore.</summary>
+[Part(Parts.Services)]
 public sealed class FirestoreOversizedRowTests : OversizedRowContract<FirestoreEngine>;
 
 /// <summary>The row size limit of etcd.</summary>
+[Part(Parts.Services)]
 public sealed class EtcdOversizedRowTests : OversizedRowContract<EtcdEngine>;

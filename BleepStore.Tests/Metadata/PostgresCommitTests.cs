@@ -9,6 +9,7 @@ namespace BleepStore.Tests.Metadata;
 
 /// <summary>Tests commits that overlap with another open transaction.</summary>
 [Collection(nameof(NonParallel))]
+[Part(Parts.Services)]
 public sealed class PostgresCommitTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

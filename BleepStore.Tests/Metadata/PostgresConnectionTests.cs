@@ -19,6 +19,7 @@ public sealed class PostgresConnectionTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task A_connection_string_opens_the_same_session_as_in_psql()
     {
         using var directory = new TemporaryDirectory();

@@ -7,6 +7,7 @@ using BleepStore.Tests.Metadata.Servers;
 namespace BleepStore.Tests.Metadata;
 
 /// <summary>Tests replication and failover with a real streaming standby.</summary>
+[Part(Parts.Services)]
 public sealed class PostgresFailoverTests : StoreTest<MemoryEngine>
 {
     private readonly List<string> _fatal = [];

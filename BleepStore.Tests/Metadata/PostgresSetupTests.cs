@@ -8,6 +8,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Metadata;
 
 /// <summary>Tests restricted roles and PgBouncer.</summary>
+[Part(Parts.Services)]
 public sealed class PostgresSetupTests : StoreTest<MemoryEngine>
 {
     private readonly string _name = SharedEngines.NewName("setup");

@@ -9,6 +9,7 @@ namespace BleepStore.Tests.Metadata;
 
 /// <summary>Tests the row-by-row copy of a stopped store.</summary>
 [Collection(nameof(NonParallel))]
+[Part(Parts.Services)]
 public sealed class RowMirrorTests
 {
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;

@@ -304,19 +304,23 @@ public abstract class RowStoreContract<TEngine> : IAsyncLifetime
 }
 
 /// <summary>The row store contract on PostgreSQL.</summary>
-[Smoke]
+[Part(Parts.Smoke)]
 public sealed class PostgresRowStoreTests : RowStoreContract<PostgresEngine>;
 
 /// <summary>The row store contract on DynamoDB.</summary>
+[Part(Parts.Services)]
 public sealed class DynamoRowStoreTests : RowStoreContract<DynamoEngine>;
 
 /// <summary>The row store contract on Cosmos DB.</summary>
+[Part(Parts.Services)]
 public sealed class CosmosRowStoreTests : RowStoreContract<CosmosEngine>;
 
 /// <summary>The row store contract on Firestore.</summary>
+[Part(Parts.Services)]
 public sealed class FirestoreRowStoreTests : RowStoreContract<FirestoreEngine>;
 
 /// <summary>The row store contract on etcd.</summary>
+[Part(Parts.Services)]
 public sealed class EtcdRowStoreTests : RowStoreContract<EtcdEngine>;
 
 /// <summary>The row store contract on replicated rows.</summary>

@@ -19,10 +19,10 @@ public sealed class SharedFaultTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData("ProvisionedThroughputExceededException")]
     [InlineData("RequestLimitExceeded")]
     [InlineData(InternalError)]
-    [Slow]
     public async Task Transient_faults_are_invisible_to_clients(string fault)
     {
         await using var server = await DynamoServer.StartAsync();

@@ -13,6 +13,7 @@ using Npgsql;
 namespace BleepStore.Tests.Metadata;
 
 /// <summary>Every database request ends when the network goes silent. The engines run concurrently, because each mostly waits for a timeout.</summary>
+[Part(Parts.Services)]
 public sealed class SilentDatabaseTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -87,21 +87,26 @@ public sealed class SqliteSnapshotTests : SnapshotContract<SqliteEngine>;
 public sealed class MemorySnapshotTests : SnapshotContract<MemoryEngine>;
 
 /// <summary>The contract on DynamoDB, which has no point-in-time reads.</summary>
+[Part(Parts.Services)]
 public sealed class DynamoSnapshotTests : SnapshotContract<DynamoEngine>;
 
 /// <summary>The contract on Cosmos DB, which has no point-in-time reads.</summary>
+[Part(Parts.Services)]
 public sealed class CosmosSnapshotTests : SnapshotContract<CosmosEngine>;
 
 /// <summary>The contract on PostgreSQL.</summary>
+[Part(Parts.Services)]
 public sealed class PostgresSnapshotTests : SnapshotContract<PostgresEngine>;
 
 /// <summary>The contract on Firestore.</summary>
+[Part(Parts.Services)]
 public sealed class FirestoreSnapshotTests : SnapshotContract<FirestoreEngine>;
 
 /// <summary>The contract on the <c>local</c> engine.</summary>
 public sealed class LocalSnapshotTests : SnapshotContract<LocalEngine>;
 
 /// <summary>The contract on etcd.</summary>
+[Part(Parts.Services)]
 public sealed class EtcdSnapshotTests : SnapshotContract<EtcdEngine>;
 
 /// <summary>Tests which rows snapshots contain, and that they restore the same store on another engine.</summary>

@@ -168,6 +168,7 @@ public sealed class SqliteChecksumTests
     }
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task An_edit_by_sqlite3_does_not_silently_discard_the_commit_after_it()
     {
         await using var fixture = await FillAsync();
@@ -183,6 +184,7 @@ public sealed class SqliteChecksumTests
     }
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task A_transaction_that_rewrites_its_own_WAL_frames_survives_a_crash()
     {
         await using var fixture = await FillAsync();
@@ -201,6 +203,7 @@ public sealed class SqliteChecksumTests
     }
 
     [Theory]
+    [Part(Parts.Processes)]
     [InlineData(".backup copy.db")]
     [InlineData("VACUUM INTO 'copy.db'")]
     public async Task A_copy_made_by_sqlite3_opens_and_has_checksums(string command)
@@ -216,6 +219,7 @@ public sealed class SqliteChecksumTests
     }
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task Sqlite3_can_clear_the_flag_of_a_database_that_lost_its_WAL()
     {
         await using var fixture = await FillAsync();
@@ -230,6 +234,7 @@ public sealed class SqliteChecksumTests
     }
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task A_migration_that_was_blocked_or_interrupted_runs_at_the_next_start()
     {
         await using var fixture = await FillAsync();
@@ -253,6 +258,7 @@ public sealed class SqliteChecksumTests
     }
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task A_migration_that_is_denied_access_does_not_prevent_startup()
     {
         await using var fixture = await FillAsync();

@@ -130,6 +130,7 @@ public sealed class SqliteFullDiskTests
     }
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task A_file_system_filled_to_its_last_byte_is_emptied_without_a_restart()
     {
         using var mount = SmallFileSystem.TryMount(sizeMiB: 24);

@@ -43,6 +43,7 @@ public sealed class WriteSpreadingTests : StoreTest<MemoryEngine>
     }
 
     [Theory]
+    [Part(Parts.Services)]
     [InlineData(1)]
     [InlineData(8)]
     public async Task No_Firestore_document_or_index_range_is_hot(int connections)

@@ -6,6 +6,7 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.Minio;
 
 /// <summary>Imports the IAM export of a real MinIO server, then sends the same requests with every key to both servers.</summary>
+[Part(Parts.Clients)]
 public sealed class IamImportComparisonTests
 {
     private const string Tags = "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>";

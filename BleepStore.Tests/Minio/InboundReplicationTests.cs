@@ -21,6 +21,7 @@ public sealed class InboundReplicationTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Clients)]
     public async Task Every_kind_of_change_arrives_from_a_real_MinIO()
     {
         await using var minio = await MinioServer.StartAsync();
@@ -103,6 +104,7 @@ public sealed class InboundReplicationTests
     }
 
     [Fact]
+    [Part(Parts.Clients)]
     public async Task The_import_accepts_the_folders_and_empty_encrypted_objects_that_MinIO_replicated()
     {
         await using var minio = await MinioServer.StartAsync();

@@ -5,6 +5,7 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.Minio;
 
 /// <summary>The real <c>mc admin</c> against a server in the MinIO compatibility mode.</summary>
+[Part(Parts.Clients)]
 public sealed class McAdminTests
 {
     [Fact]

@@ -11,6 +11,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Minio;
 
 /// <summary>The real <c>mc replicate</c> manages the rules of a server in MinIO mode.</summary>
+[Part(Parts.Clients)]
 public sealed class McReplicateTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -4,6 +4,7 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.Minio;
 
 /// <summary>The real <c>mc</c> against a server with a tier.</summary>
+[Part(Parts.Clients)]
 public sealed class McTierTests
 {
     [Fact]

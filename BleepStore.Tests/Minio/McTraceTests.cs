@@ -6,6 +6,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Minio;
 
 /// <summary>The real <c>mc admin trace</c>.</summary>
+[Part(Parts.Clients)]
 public sealed class McTraceTests
 {
     [Fact]

@@ -4,6 +4,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Minio;
 
 /// <summary>MinIO's own client, and the scripts in the <c>bleepstore-minio</c> image, against a server in the MinIO mode.</summary>
+[Part(Parts.Clients)]
 public sealed class MinioClientTests(MinioModeFixture fixture) : IClassFixture<MinioModeFixture>
 {
     [Fact]

@@ -10,6 +10,7 @@ using static BleepStore.Tests.S3.Identities.Ldap.OpenLdapServer;
 namespace BleepStore.Tests.Minio;
 
 /// <summary>MinIO's LDAP variables, <c>mc idp ldap</c>, and the import of a real MinIO server that uses the same directory.</summary>
+[Part(Parts.Clients)]
 public sealed class MinioLdapTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

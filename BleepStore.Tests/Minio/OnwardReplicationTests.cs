@@ -8,6 +8,7 @@ using static BleepStore.Tests.Transfer.Replication.ReplicationSource;
 namespace BleepStore.Tests.Minio;
 
 /// <summary>Changes to the replicas that a real MinIO has sent flow onward, and back to their originals.</summary>
+[Part(Parts.Clients)]
 public sealed class OnwardReplicationTests
 {
     private const string Modifications =

@@ -1,116 +1,63 @@
 using System.Reflection;
-using BleepStore.Tests.Metadata;
-using BleepStore.Tests.Support.Processes;
-using BleepStore.Tests.Support.Progress;
+using System.Text.Json;
+using Xunit.v3;
 
 namespace BleepStore.Tests.Support;
 
-/// <summary>Selects the tests for the runner options that <c>test.sh</c> passes.</summary>
+/// <summary>Finds the part of a test, and fails a test that does more than its part allows.</summary>
 internal static class TestSelection
 {
-    /// <summary>Selects the tests that need no process, except the slow ones and the repeats of a contract on further engines.</summary>
-    public const string Quick = "--quick";
+    /// <summary>The name under which a release repeats the classes marked <see cref="LongRunAttribute"/>.</summary>
+    public const string LongRuns = "long-runs";
 
-    /// <summary>Adds the tests marked <see cref="SmokeAttribute"/> to <see cref="Quick"/>.</summary>
-    public const string Smoke = "--smoke";
+    /// <summary>The part to which <c>test.sh</c> has limited this process, if any.</summary>
+    public static string? RunningPart { get; } = Environment.GetEnvironmentVariable("BLEEPSTORE_TEST_PART");
 
-    /// <summary>
-    /// <c>--changed=Storage,KillTests</c> selects what <see cref="Smoke"/> leaves out of the named folders and classes. A folder does not
-    /// add its release checks.
-    /// </summary>
-    public const string Changed = "--changed=";
+    public static string NameOf(Parts part) => JsonNamingPolicy.KebabCaseLower.ConvertName(part.ToString());
 
-    private static readonly Lazy<List<Test>> Tests = new(ListTests);
-
-    private enum Suite
+    public static Parts PartOf(Type type, MethodInfo? test)
     {
-        Quick,
-        Smoke,
-        Full,
-        Release,
+        var ofClass = type.GetCustomAttribute<PartAttribute>()?.Part ?? Parts.Core;
+        var ofMethod = test?.GetCustomAttribute<PartAttribute>()?.Part ?? Parts.Core;
+        return ofMethod > ofClass ? ofMethod : ofClass;
     }
 
-    public static bool IsOption(string argument) =>
-        argument is Quick or Smoke || argument.StartsWith(Changed, StringComparison.Ordinal);
+    public static bool IsIn(string name, Type type, MethodInfo test) =>
+        name == LongRuns
+            ? type.IsDefined(typeof(LongRunAttribute)) && PartOf(type, test) < Parts.Matrix
+            : name == NameOf(PartOf(type, test));
 
-    /// <summary>Translates the option into xunit arguments.</summary>
-    public static string[] Apply(string[] arguments) =>
-        [.. arguments.Where(argument => !IsOption(argument)), .. GetFilters(arguments.Single(IsOption))];
+    /// <summary>These parts run one class at a time, except for the smoke tests, of which only one starts a cluster.</summary>
+    public static bool AllowsClusters(Parts part) =>
+        part
+            is Parts.Cluster
+                or Parts.Smoke
+                or Parts.ClusterMatrix
+                or Parts.Upgrades
+                or Parts.LongClusterFaults
+                or Parts.LongClusters;
 
-    /// <summary>Returns the xunit arguments that exclude the tests that the option does not select.</summary>
-    public static List<string> GetFilters(string option)
+    /// <summary>Fails the current test if its part must run with only the SDK.</summary>
+    public static void RequireProcessPart() =>
+        Require(part => part > Parts.Slow, "needs another program", Parts.Processes);
+
+    /// <summary>Fails the current test if its part could run two clusters at once.</summary>
+    public static void RequireClusterPart() => Require(AllowsClusters, "starts a cluster", Parts.Cluster);
+
+    private static void Require(Func<Parts, bool> isAllowed, string action, Parts suggestion)
     {
-        List<string> filters = [];
-        foreach (var tests in Tests.Value.GroupBy(test => test.Class))
+        // Worker processes and assembly fixtures have no test class.
+        if (TestContext.Current.TestClass is not IXunitTestClass testClass)
         {
-            var excluded = tests.Where(test => !IsSelected(test, option)).ToList();
-            if (excluded.Count == tests.Count())
-            {
-                filters.AddRange(["-class-", tests.Key.FullName!]);
-            }
-            else
-            {
-                filters.AddRange(
-                    excluded.SelectMany(test => new[] { "-method-", $"{tests.Key.FullName}.{test.Name}" })
-                );
-            }
+            return;
         }
 
-        return filters;
-    }
-
-    private static bool IsSelected(Test test, string option) =>
-        option switch
+        var part = PartOf(testClass.Class, (TestContext.Current.TestMethod as IXunitTestMethod)?.Method);
+        if (!isAllowed(part))
         {
-            Quick => test.Suite == Suite.Quick,
-            Smoke => test.Suite <= Suite.Smoke,
-            _ => IsChanged(test, option[Changed.Length..].Split(',')),
-        };
-
-    private static bool IsChanged(Test test, string[] names) =>
-        names.Contains(test.Class.Name)
-            ? test.Suite >= Suite.Full
-            : test.Suite == Suite.Full && names.Contains(AreaProgress.AreaOf(test.Class.Namespace));
-
-    private static List<Test> ListTests()
-    {
-        using var usage = new ProcessUsage();
-        return
-        [
-            .. from type in typeof(TestSelection).Assembly.GetExportedTypes()
-            where !type.IsAbstract
-            from method in type.GetMethods()
-            where method.IsDefined(typeof(FactAttribute))
-            select new Test(type, method.Name, SuiteOf(type, method, usage)),
-        ];
-    }
-
-    /// <summary>Returns the smallest suite that contains the test.</summary>
-    private static Suite SuiteOf(Type type, MethodInfo test, ProcessUsage usage)
-    {
-        if (Has<ReleaseAttribute>(type, test))
-        {
-            return Suite.Release;
+            throw new InvalidOperationException(
+                $"This test {action}, which the {NameOf(part)} part does not allow. Give it a part such as [Part(Parts.{suggestion})]."
+            );
         }
-
-        if (!Has<SlowAttribute>(type, test) && !RepeatsContract(type) && !usage.NeedsProcess(type, test))
-        {
-            return Suite.Quick;
-        }
-
-        return Has<SmokeAttribute>(type, test) && !test.IsDefined(typeof(SlowAttribute)) ? Suite.Smoke : Suite.Full;
     }
-
-    // These engines run the same SharedMetadataStore as the local one. RowStoreContract covers the part that differs.
-    private static bool RepeatsContract(Type type) =>
-        type.BaseType is { GenericTypeArguments: [var engine] } contract
-        && engine.IsAssignableTo(typeof(IRowEngine))
-        && engine != typeof(LocalEngine)
-        && contract.Name.EndsWith("Contract`1", StringComparison.Ordinal)
-        && contract.GetGenericTypeDefinition() != typeof(RowStoreContract<>);
-
-    private static bool Has<T>(Type type, MethodInfo test)
-        where T : Attribute => type.IsDefined(typeof(T)) || test.IsDefined(typeof(T));
-
-    private sealed record Test(Type Class, string Name, Suite Suite);
 }

@@ -1,88 +1,122 @@
+using System.Reflection;
+using BleepStore.Configuration.Sources;
 using BleepStore.Tests.Api.Hosting;
 using BleepStore.Tests.AppHost;
+using BleepStore.Tests.Cluster;
 using BleepStore.Tests.EndToEnd.Clients;
 using BleepStore.Tests.EndToEnd.Formats;
-using BleepStore.Tests.EndToEnd.OpenTofu;
 using BleepStore.Tests.Faults.Crash;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.S3.Operations;
 using BleepStore.Tests.S3.Operations.Pairs;
-using BleepStore.Tests.WebConsole;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Progress;
+using BleepStore.Tests.Support.Repository;
 
 namespace BleepStore.Tests.Support;
 
-/// <summary>Verifies which tests each run of <c>test.sh</c> selects.</summary>
+/// <summary>Verifies which tests each part holds, and what a part allows.</summary>
 public sealed class TestSelectionTests
 {
-    private static readonly List<string> Filters = TestSelection.GetFilters(TestSelection.Quick);
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    private static IEnumerable<Type> Classes =>
+        typeof(TestSelection).Assembly.GetExportedTypes().Where(type => !type.IsAbstract && TestsOf(type).Any());
 
     [Theory]
-    [InlineData(typeof(KillTests))]
-    [InlineData(typeof(GraphTests))]
-    [InlineData(typeof(TwoServersRaceTests))]
-    [InlineData(typeof(PostgresRowStoreTests))]
-    [InlineData(typeof(SignInTests))]
-    public void Classes_that_need_a_process_are_excluded(Type type) => Filters.ShouldContain(type.FullName!);
+    [InlineData(typeof(MemoryCopyTests), "core")]
+    [InlineData(typeof(UnreadableRequestTests), "core")]
+    [InlineData(typeof(LocalVersionTests), "core")]
+    [InlineData(typeof(KillTests), "smoke")]
+    [InlineData(typeof(PostgresRowStoreTests), "smoke")]
+    [InlineData(typeof(GraphTests), "processes")]
+    [InlineData(typeof(TwoServersRaceTests), "services")]
+    [InlineData(typeof(DynamoVersionTests), "matrix")]
+    [InlineData(typeof(ClientTests), "core clients matrix")]
+    [InlineData(typeof(MemoryListingTests), "core slow")]
+    [InlineData(typeof(PostgresListingTests), "services")]
+    public void A_test_has_the_later_of_its_own_part_and_that_of_its_class(Type type, string parts) =>
+        PartsOf(type).Select(TestSelection.NameOf).ShouldBe(parts.Split(' '));
+
+    [Fact]
+    public void An_unmarked_test_has_the_trait_that_plain_dotnet_test_selects() =>
+        TestContext.Current.TestCase!.Traits["Part"].ShouldBe(["core"]);
+
+    [Fact]
+    public void The_script_runs_every_part_and_one_cluster_at_a_time()
+    {
+        var rows = File.ReadLines(RepositoryFiles.Absolute("BleepStore.Tests/parts.txt"))
+            .Where(line => !line.StartsWith('#'))
+            .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            .ToDictionary(row => row[0]);
+        var used = Classes.SelectMany(PartsOf).Distinct().ToList();
+
+        rows.Keys.ShouldBe(used.Select(TestSelection.NameOf).Append(TestSelection.LongRuns), ignoreOrder: true);
+        used.Where(part => TestSelection.AllowsClusters(part) && part != Parts.Smoke)
+            .ShouldAllBe(part => rows[TestSelection.NameOf(part)][2] == "1");
+    }
+
+    [Fact]
+    public void The_full_run_opens_the_stored_formats_and_checks_every_row_store()
+    {
+        var required = Classes.Where(type =>
+            type.Namespace == typeof(FormatTests).Namespace
+            || type.Name.EndsWith("RowStoreTests", StringComparison.Ordinal)
+        );
+
+        required.SelectMany(PartsOf).Distinct().ShouldAllBe(part => part < Parts.Matrix || part == Parts.Upgrades);
+    }
 
     [Theory]
-    [InlineData(typeof(MemoryCopyTests))]
-    [InlineData(typeof(UnreadableRequestTests))]
-    [InlineData(typeof(ReplicatedRowStoreTests))]
-    [InlineData(typeof(LocalVersionTests))]
-    public void In_process_classes_are_included(Type type) =>
-        Filters.ShouldNotContain(filter => filter.StartsWith(type.FullName!, StringComparison.Ordinal));
+    [InlineData(typeof(KillTests), true)]
+    [InlineData(typeof(GraphTests), false)]
+    public void A_release_repeats_only_the_marked_classes(Type type, bool isRepeated) =>
+        TestSelection.IsIn(TestSelection.LongRuns, type, TestsOf(type).First()).ShouldBe(isRepeated);
 
     [Fact]
-    public void A_named_folder_adds_its_default_tests_and_a_named_class_adds_all_of_its_tests()
+    public async Task An_in_process_test_cannot_start_a_program()
     {
-        var arguments = TestSelection.Apply(["-noLogo", $"--changed=AppHost,{nameof(OpenTofuTests)}"]);
+        var failure = await Should.ThrowAsync<InvalidOperationException>(() =>
+            ToolProcess.RunAsync(new ToolCommand("true"), Token)
+        );
 
-        arguments[0].ShouldBe("-noLogo");
-        arguments.ShouldNotContain(typeof(GraphTests).FullName!);
-        arguments.ShouldNotContain(typeof(OpenTofuTests).FullName!);
-        arguments.ShouldContain(typeof(SitesGraphTests).FullName!);
-        arguments.ShouldContain(typeof(KillTests).FullName!);
+        failure.Message.ShouldContain("the core part does not allow");
     }
 
     [Fact]
-    public void A_change_does_not_repeat_the_tests_of_the_default_run()
-    {
-        var filters = TestSelection.GetFilters("--changed=Metadata");
-
-        filters.ShouldContain(typeof(LocalVersionTests).FullName!);
-        filters.ShouldContain(typeof(PostgresRowStoreTests).FullName!);
-        filters.ShouldNotContain(typeof(DynamoVersionTests).FullName!);
-    }
+    [Part(Parts.Processes)]
+    public void A_parallel_part_cannot_start_a_cluster() =>
+        Should
+            .Throw<InvalidOperationException>(() => new InProcessCluster(3))
+            .Message.ShouldContain("[Part(Parts.Cluster)]");
 
     [Fact]
-    public void The_default_run_adds_the_smoke_tests_but_not_the_contracts_of_further_engines()
+    [Part(Parts.Processes)]
+    public async Task Dotnet_test_finds_tests_and_its_filter_reaches_beyond_the_core_part()
     {
-        var filters = TestSelection.GetFilters(TestSelection.Smoke);
+        var filter =
+            $"Area={nameof(AreaProgressTests)}|FullyQualifiedName~{nameof(A_parallel_part_cannot_start_a_cluster)}";
+        var environment = new Dictionary<string, string>(EnvironmentSettings.GetProcessVariables())
+        {
+            ["DOTNET_CLI_UI_LANGUAGE"] = "en",
+            ["MSBUILDDISABLENODEREUSE"] = "1",
+        };
+        environment.Remove("BLEEPSTORE_TEST_PART");
+        string[] arguments = ["test", "--no-build", "-c", RepositoryPaths.Configuration, "--filter", filter];
+        var command = new ToolCommand("dotnet", arguments)
+        {
+            WorkingDirectory = RepositoryPaths.Root,
+            Environment = environment,
+        };
 
-        filters.ShouldNotContain(typeof(KillTests).FullName!);
-        filters.ShouldNotContain(typeof(PostgresRowStoreTests).FullName!);
-        filters.ShouldContain(typeof(GraphTests).FullName!);
-        filters.ShouldContain(typeof(ReplicatedVersionTests).FullName!);
+        var result = await ToolProcess.RunSuccessfullyAsync(command, Token);
+
+        result.StandardOutput.ShouldMatch("Passed: +3,");
     }
 
-    [Fact]
-    public void The_default_run_opens_every_format_except_those_of_clusters_and_cloud_databases() =>
-        TestSelection
-            .GetFilters(TestSelection.Smoke)
-            .Where(filter => filter.StartsWith(typeof(FormatTests).Namespace!, StringComparison.Ordinal))
-            .ShouldBe(
-                [
-                    typeof(ClusterFormatTests).FullName!,
-                    $"{typeof(FormatTests).FullName}.{nameof(FormatTests.A_cloud_store_opens_intact_and_keeps_its_layout_until_it_is_exported_and_imported)}",
-                ],
-                ignoreOrder: true
-            );
+    private static IEnumerable<MethodInfo> TestsOf(Type type) =>
+        type.GetMethods().Where(method => method.IsDefined(typeof(FactAttribute)));
 
-    [Fact]
-    public void A_mixed_class_keeps_its_in_process_tests()
-    {
-        var name = typeof(ClientTests).FullName!;
-        Filters.ShouldContain($"{name}.{nameof(ClientTests.The_client_gets_through_all_of_its_steps)}");
-        Filters.ShouldNotContain($"{name}.{nameof(ClientTests.Every_client_has_steps_and_every_step_a_client)}");
-    }
+    private static IEnumerable<Parts> PartsOf(Type type) =>
+        TestsOf(type).Select(test => TestSelection.PartOf(type, test)).Distinct().Order();
 }

@@ -3,6 +3,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Checks the main pages for screen reader support, contrast and narrow screens.</summary>
+[Part(Parts.Clients)]
 public sealed class AccessibilityTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     protected override BrowserNewContextOptions ContextOptions =>

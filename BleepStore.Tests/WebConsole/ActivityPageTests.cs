@@ -4,6 +4,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>The page that shows live requests.</summary>
+[Part(Parts.Clients)]
 public sealed class ActivityPageTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     [Fact]

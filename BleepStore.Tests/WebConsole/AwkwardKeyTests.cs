@@ -5,6 +5,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Keys that XML, URLs or the screen cannot carry as they are.</summary>
+[Part(Parts.Clients)]
 public sealed class AwkwardKeyTests(ConsoleFixture fixture) : ConsoleTest(fixture)
 {
     [Fact]

@@ -4,6 +4,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Tests bucket policies, public access, CORS and website hosting.</summary>
+[Part(Parts.Clients)]
 public sealed class BucketAccessTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     [Fact]

@@ -6,6 +6,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Tests creating buckets with options and deleting them with their contents.</summary>
+[Part(Parts.Clients)]
 public sealed class BucketRemovalTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     [Fact]

@@ -5,6 +5,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>The console describes bucket settings, and its changes are visible to other clients.</summary>
+[Part(Parts.Clients)]
 public sealed class BucketSettingsTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     [Fact]

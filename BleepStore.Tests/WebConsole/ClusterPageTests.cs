@@ -6,6 +6,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>The Cluster tab of the server page.</summary>
+[Part(Parts.Cluster)]
 public sealed class ClusterPageTests(ConsoleFixture fixture) : ConsoleTest(fixture)
 {
     [Fact]

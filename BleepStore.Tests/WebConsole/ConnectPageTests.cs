@@ -7,6 +7,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>The code on a bucket's Connect tab works as shown.</summary>
+[Part(Parts.Clients)]
 public sealed class ConnectPageTests(ConsoleFixture fixture) : ConsoleTest(fixture)
 {
     [Fact]

@@ -106,7 +106,7 @@ public sealed class ConsoleArchiveTests
 
     // The rate limiter refills on the system clock.
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task A_rate_limit_slows_the_download_without_dropping_files()
     {
         await using var server = await TestServer.StartAsync(options =>

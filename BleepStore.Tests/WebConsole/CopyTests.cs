@@ -5,6 +5,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>What a file keeps when the console renames, copies or edits it, and that no action runs twice.</summary>
+[Part(Parts.Clients)]
 public sealed class CopyTests(ConsoleFixture fixture) : ConsoleTest(fixture)
 {
     [Fact]

@@ -4,6 +4,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>The Disks tab of the server page.</summary>
+[Part(Parts.Clients)]
 public sealed class DisksPageTests(ConsoleFixture fixture) : ConsoleTest(fixture)
 {
     [Fact]

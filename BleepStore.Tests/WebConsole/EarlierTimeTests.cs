@@ -7,6 +7,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Browsing, downloading and rewinding a folder as of an earlier time.</summary>
+[Part(Parts.Clients)]
 public sealed class EarlierTimeTests(ConsoleFixture fixture) : ConsoleTest(fixture)
 {
     protected override BrowserNewContextOptions ContextOptions =>

@@ -7,6 +7,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Common tasks take one dialog, and no default deletes data.</summary>
+[Part(Parts.Clients)]
 public sealed class EverydayTaskTests(ConsoleFixture fixture) : ConsoleTest(fixture)
 {
     [Fact]

@@ -7,6 +7,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Tests previewing, editing and sharing a file.</summary>
+[Part(Parts.Clients)]
 public sealed class FileTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     private const string Picture =

@@ -5,6 +5,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Tests folder browsing and bulk actions.</summary>
+[Part(Parts.Clients)]
 public sealed class FolderTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     [Fact]

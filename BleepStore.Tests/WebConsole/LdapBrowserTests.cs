@@ -5,6 +5,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Uses the console with a real OpenLDAP server.</summary>
+[Part(Parts.Clients)]
 public sealed class LdapBrowserTests(ConsoleFixture fixture) : ConsoleTest(fixture)
 {
     [Fact]

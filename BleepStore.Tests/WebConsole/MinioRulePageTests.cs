@@ -6,6 +6,7 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>The lifecycle editor with rules that use MinIO's extensions.</summary>
+[Part(Parts.Clients)]
 public sealed class MinioRulePageTests(ConsoleFixture fixture) : ConsoleTest(fixture)
 {
     [Fact]

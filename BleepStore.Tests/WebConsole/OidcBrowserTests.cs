@@ -9,6 +9,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Signs in to the console with the oidc-provider package, an independent OpenID Connect implementation.</summary>
+[Part(Parts.Clients)]
 public sealed class OidcBrowserTests(ConsoleFixture fixture) : ConsoleTest(fixture)
 {
     private const string Secret = "a secret: with+reserved%characters";

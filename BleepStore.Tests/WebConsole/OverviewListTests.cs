@@ -5,6 +5,7 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>The details in the lists of buckets and users.</summary>
+[Part(Parts.Clients)]
 public sealed class OverviewListTests(ConsoleFixture fixture) : ConsoleTest(fixture)
 {
     [Fact]

@@ -4,6 +4,7 @@ using BleepStore.S3.Rules.Policies;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>What the console says about a policy agrees with the server's evaluator.</summary>
+[Part(Parts.Clients)]
 public sealed class PolicySummaryTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     private const int Seed = 20_261_230;

@@ -5,6 +5,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>A bucket's Replication tab.</summary>
+[Part(Parts.Clients)]
 public sealed class ReplicationPageTests(ConsoleFixture fixture) : ConsoleTest(fixture)
 {
     [Fact]

@@ -6,6 +6,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>The page of the server: state, configuration, metrics, checks and backups.</summary>
+[Part(Parts.Clients)]
 public sealed class ServerPageTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     [Fact]

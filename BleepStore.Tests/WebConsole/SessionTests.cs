@@ -4,6 +4,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Tests session expiration and keys with limited permissions.</summary>
+[Part(Parts.Clients)]
 public sealed class SessionTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     [Fact]

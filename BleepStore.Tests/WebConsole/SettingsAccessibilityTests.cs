@@ -3,6 +3,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Checks the settings and administration pages with axe on a phone screen: labels, roles, contrast and order.</summary>
+[Part(Parts.Clients)]
 public sealed class SettingsAccessibilityTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     protected override BrowserNewContextOptions ContextOptions =>

@@ -5,6 +5,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Signing in and out, and what the page keeps of it.</summary>
+[Part(Parts.Clients)]
 public sealed class SignInTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     [Fact]
@@ -40,7 +41,7 @@ public sealed class SignInTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    [Smoke]
+    [Part(Parts.Smoke)]
     public async Task A_bucket_is_created_and_opened()
     {
         await SignInAsync();

@@ -5,6 +5,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>The browser needs only the console's own address, and objects served from that address cannot run there.</summary>
+[Part(Parts.Clients)]
 public sealed class SinglePortTests(ConsoleFixture fixture) : ConsoleTest(fixture)
 {
     private const string Script = "localStorage.setItem('ran', 'yes')";

@@ -5,6 +5,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>An editor never undoes a change that was made after its page was loaded, unless the user agrees.</summary>
+[Part(Parts.Clients)]
 public sealed class StaleEditorTests(ConsoleFixture fixture) : ConsoleTest(fixture)
 {
     [Fact]

@@ -6,6 +6,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>The console of a store with a tier.</summary>
+[Part(Parts.Clients)]
 public sealed class TieringPageTests(ConsoleFixture fixture) : ConsoleTest(fixture)
 {
     [Fact]

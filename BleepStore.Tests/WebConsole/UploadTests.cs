@@ -4,6 +4,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Tests uploading local files to a bucket.</summary>
+[Part(Parts.Clients)]
 public sealed class UploadTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     private const int Part = 8 << 20;

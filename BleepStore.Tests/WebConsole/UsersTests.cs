@@ -4,6 +4,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Tests managing users, groups and policies, and that users see only the resources and actions they are permitted.</summary>
+[Part(Parts.Clients)]
 public sealed class UsersTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     private string Name => "ann-" + Bucket[5..13];

@@ -13,6 +13,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Admin.Accounts;
 
 /// <summary>One server of a shared store cannot break authentication on the other servers.</summary>
+[Part(Parts.Services)]
 public sealed class SharedStoreCredentialTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();

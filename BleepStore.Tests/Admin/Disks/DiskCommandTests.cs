@@ -17,7 +17,7 @@ public sealed class DiskCommandTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task The_list_suggests_a_wider_code_until_it_is_in_use()
     {
         await using var store = new PoolDeployment(disks: 9);
@@ -33,7 +33,7 @@ public sealed class DiskCommandTests
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task A_disk_is_added_and_another_is_drained_until_it_is_safe_to_remove()
     {
         await using var store = new PoolDeployment(disks: 3, "2+1");
@@ -86,7 +86,7 @@ public sealed class DiskCommandTests
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task Offline_disks_degrade_the_server_until_they_are_replaced_or_rebuilt()
     {
         await using var store = new PoolDeployment(disks: 4, "2+1");
@@ -144,7 +144,7 @@ public sealed class DiskCommandTests
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task A_replacement_needs_a_mounted_drive_and_can_be_repeated()
     {
         await using var store = new PoolDeployment(disks: 3, "2+1");

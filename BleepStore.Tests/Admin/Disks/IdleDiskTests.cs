@@ -17,7 +17,7 @@ public sealed class IdleDiskTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task An_idle_pool_is_left_alone_until_a_shard_is_read()
     {
         var time = new FakeTimeProvider(TimeProvider.System.GetUtcNow());

@@ -13,7 +13,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Admin.Disks;
 
 /// <summary>A single node whose metadata is lost, outdated or paired with the wrong disks.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class MetadataRestoreTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -18,12 +18,13 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace BleepStore.Tests.Admin.Disks;
 
 /// <summary>Metadata snapshots on the disks of a single node, and the recovery from them.</summary>
+[LongRun]
 public sealed class MetadataSnapshotTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task Without_the_log_a_restore_returns_to_the_snapshot_and_keeps_later_data()
     {
         await using var store = new PoolDeployment(disks: 3, "2+1")
@@ -56,7 +57,7 @@ public sealed class MetadataSnapshotTests
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task A_restore_uses_the_newest_intact_snapshot_and_overwrites_nothing()
     {
         await using var store = new PoolDeployment(disks: 3, "1+1");
@@ -158,7 +159,7 @@ public sealed class MetadataSnapshotTests
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task With_the_log_a_day_of_light_writes_costs_the_same_in_a_larger_store_and_takes_no_snapshot()
     {
         await using var store = new PoolDeployment(disks: 3, "2+1");

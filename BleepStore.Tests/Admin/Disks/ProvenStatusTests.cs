@@ -14,7 +14,7 @@ public sealed class ProvenStatusTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
-    [Slow]
+    [Part(Parts.Slow)]
     [InlineData("rolled back", false)]
     [InlineData("rolled back", true)]
     [InlineData("truncated", false)]
@@ -118,7 +118,7 @@ public sealed class ProvenStatusTests
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task A_replacement_rebuilds_the_missing_disk_after_the_paths_have_shifted()
     {
         await using var store = new PoolDeployment(disks: 3, "2+1");
@@ -142,7 +142,7 @@ public sealed class ProvenStatusTests
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task A_wait_for_a_rebuild_fails_while_objects_have_shards_on_another_offline_disk()
     {
         await using var store = new PoolDeployment(disks: 4, "2+2");

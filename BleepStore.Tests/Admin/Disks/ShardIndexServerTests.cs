@@ -4,12 +4,12 @@ using BleepStore.Storage.Pool.Repair;
 namespace BleepStore.Tests.Admin.Disks;
 
 /// <summary>The shard index of a real server.</summary>
+[Part(Parts.Slow)]
 public sealed class ShardIndexServerTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    [Slow]
     public async Task A_server_indexes_the_blobs_of_earlier_boots_and_fsck_repairs_a_missing_entry()
     {
         await using var store = new PoolDeployment(disks: 3, "2+1");

@@ -12,7 +12,7 @@ public sealed class StalledRepairTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task A_rebuild_and_a_drain_report_that_only_unreadable_blobs_remain()
     {
         await using var store = new PoolDeployment(disks: 3, "2+1");

@@ -9,12 +9,12 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Admin.Disks;
 
 /// <summary>A shard that a crash left outside its blob's locator is treated like any other orphan once the blob is deleted.</summary>
+[Part(Parts.Slow)]
 public sealed class SurplusShardTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    [Slow]
     public async Task A_surplus_shard_of_a_blob_that_is_deleted_after_the_sweep_is_reported_and_quarantined()
     {
         await using var store = new PoolDeployment(disks: 4, "2+1")

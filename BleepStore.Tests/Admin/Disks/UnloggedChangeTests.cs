@@ -18,7 +18,7 @@ public sealed class UnloggedChangeTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
-    [Slow]
+    [Part(Parts.Slow)]
     [InlineData("sqlite", false)]
     [InlineData("local", true)]
     public async Task On_full_disks_only_removals_commit_and_a_restore_reports_them(string engine, bool isCleanStop)
@@ -68,7 +68,7 @@ public sealed class UnloggedChangeTests
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task A_deletion_in_outdated_metadata_makes_the_restore_of_the_newer_copy_fail()
     {
         await using var store = new PoolDeployment(disks: 2, "1+1");

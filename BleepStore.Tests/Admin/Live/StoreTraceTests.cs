@@ -14,6 +14,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Admin.Live;
 
 /// <summary>A watcher sees the requests of every server, and is told about each server that it cannot see.</summary>
+[Part(Parts.Services)]
 public sealed class StoreTraceTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
@@ -104,6 +105,7 @@ public sealed class StoreTraceTests : IDisposable
     }
 
     [Fact]
+    [Part(Parts.Cluster)]
     public async Task Nodes_of_a_cluster_are_followed_and_a_stopped_node_is_named()
     {
         await using var cluster = await DatabaseCluster.CreateAsync(count: 3);

@@ -8,6 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Admin.Live;
 
 /// <summary>How <c>bleepstore trace</c> ends in a pipe and behind a proxy.</summary>
+[Part(Parts.Processes)]
 public sealed class TraceCommandTests
 {
     [Fact]

@@ -13,6 +13,7 @@ using BleepStore.Tests.Transfer.Replication;
 namespace BleepStore.Tests.Admin.Observability;
 
 /// <summary>Checks the Prometheus alert rules and the Grafana dashboard with promtool and against a running server.</summary>
+[Part(Parts.Processes)]
 public sealed class AlertAndDashboardTests
 {
     private static readonly string Rules = RepositoryFiles.Absolute("deploy/helm/bleepstore/monitoring/alerts.yaml");

@@ -23,6 +23,7 @@ public sealed class TracePropagationTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
+    [Part(Parts.Services)]
     [InlineData("write-through")]
     [InlineData("async")]
     public async Task A_PUT_is_traced_into_PostgreSQL_and_through_the_outbox_to_Redis(string consistency)

@@ -10,6 +10,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Admin.Routes;
 
 /// <summary>A tier's usage and state appear in the admin API, the metrics and <c>bleepstore status</c>.</summary>
+[Part(Parts.Slow)]
 public sealed class TierStatusTests
 {
     private const string AdminToken = "a-token-that-is-long-enough-0123456789";
@@ -17,7 +18,6 @@ public sealed class TierStatusTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    [Slow]
     public async Task The_usage_and_backlog_of_a_tier_are_reported_also_while_it_is_unavailable()
     {
         using var directory = new TemporaryDirectory();

@@ -17,7 +17,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Admin.Status;
 
 /// <summary>Each test breaks a real store, finds the breakage in <c>bleepstore status</c>, and cures it with the finding's action.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class BreakageTests : IAsyncDisposable
 {
     private readonly TemporaryDirectory _directory = new();
@@ -228,6 +228,28 @@ public sealed class BreakageTests : IAsyncDisposable
         (await _store.Server.RunCommandAsync("backup")).ExitCode.ShouldNotBe(0);
 
         await ShouldCureAsync(StatusKinds.BackupFailed, () => File.Delete(target));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Verification_finds_a_damaged_backup(bool isConfigured)
+    {
+        var target = _directory.Join("backups");
+        if (isConfigured)
+        {
+            _store.Settings["backup.target"] = target;
+        }
+
+        await _store.StartAsync();
+        await _store.Server.RunCommandAsync("backup", target);
+        await _store.StopAsync();
+        Directory.Delete(Path.Join(target, "metadata"), recursive: true);
+        (await _store.RunAsync("backup", "verify", target)).ExitCode.ShouldBe(ExitCodes.DamageFound);
+        await _store.StartAsync();
+
+        (await _store.Server.RunCommandAsync("backup", "status")).ExitCode.ShouldBe(ExitCodes.Failure);
+        await ShouldCureAsync(StatusKinds.BackupDamaged, () => _store.Server.RunCommandAsync("backup", target));
     }
 
     [Theory]

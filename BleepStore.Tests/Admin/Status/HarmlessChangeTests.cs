@@ -3,7 +3,7 @@ using BleepStore.Tests.Provisioning.Restart;
 namespace BleepStore.Tests.Admin.Status;
 
 /// <summary>The changes of an ordinary day raise no finding, not even a warning.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class HarmlessChangeTests : IAsyncDisposable
 {
     private readonly RestartBed _bed = new();

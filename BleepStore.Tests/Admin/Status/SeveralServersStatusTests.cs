@@ -12,7 +12,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Admin.Status;
 
 /// <summary>Any server gives the status of all servers, and <c>status --wait</c> paces a rolling restart.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class SeveralServersStatusTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -38,6 +38,7 @@ public sealed class SeveralServersStatusTests
     }
 
     [Fact]
+    [Part(Parts.Cluster)]
     public async Task A_cluster_node_reports_the_findings_and_the_absence_of_another()
     {
         await using var cluster = new InProcessCluster(count: 3);
@@ -74,6 +75,7 @@ public sealed class SeveralServersStatusTests
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task Stateless_servers_share_their_findings_and_show_what_is_unknown()
     {
         using var directory = new TemporaryDirectory();

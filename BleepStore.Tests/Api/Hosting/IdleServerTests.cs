@@ -3,6 +3,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Api.Hosting;
 
 /// <summary>Tests what a server loads before its first request.</summary>
+[Part(Parts.Processes)]
 public sealed class IdleServerTests
 {
     private static readonly string[] OnlyWhenUsed =

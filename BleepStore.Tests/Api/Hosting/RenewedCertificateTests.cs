@@ -11,7 +11,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Api.Hosting;
 
 /// <summary>A running server whose certificate is renewed as certbot (by rename) and Kubernetes (by a link) do it.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class RenewedCertificateTests : IDisposable
 {
     private const int Size = 20_000_000;

@@ -18,6 +18,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Cluster.Database;
 
 /// <summary>Converts Raft clusters to database clusters.</summary>
+[Part(Parts.Cluster)]
 public sealed class ConversionTests
 {
     // Too large for a pack, so that each object is a file.

@@ -23,6 +23,7 @@ internal sealed class DatabaseCluster : IAsyncDisposable
 
     private DatabaseCluster(PostgresServer postgres, int count, int zones)
     {
+        TestSelection.RequireClusterPart();
         Postgres = postgres;
         Nodes = [.. Enumerable.Range(0, count).Select(index => CreateNode(zones == 0 ? null : $"z{index % zones}"))];
         foreach (var node in Nodes)

@@ -11,6 +11,7 @@ using static BleepStore.Tests.Cluster.Database.DatabaseCluster;
 namespace BleepStore.Tests.Cluster.Database;
 
 /// <summary>Runs the procedures of a cluster whose metadata is in PostgreSQL.</summary>
+[Part(Parts.Cluster)]
 public sealed class DatabaseClusterTests
 {
     private static readonly byte[] Body = TestBytes.Make(600_000);
@@ -130,7 +131,7 @@ public sealed class DatabaseClusterTests
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.LongClusters)]
     public async Task A_lossless_failover_gives_503_and_heals_without_a_restart_or_a_claim()
     {
         await using var primary = await PostgresServer.StartAsync(isDurable: false, Token);
@@ -173,7 +174,7 @@ public sealed class DatabaseClusterTests
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.LongClusters)]
     public async Task Twelve_nodes_in_three_zones_lose_a_zone_and_keep_serving_reads_and_writes()
     {
         await using var postgres = await PostgresServer.StartAsync(isDurable: false, Token);
@@ -248,7 +249,7 @@ public sealed class DatabaseClusterTests
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.LongClusters)]
     public async Task A_backup_is_restored_to_a_new_cluster()
     {
         await using var cluster = await CreateAsync(count: 3);

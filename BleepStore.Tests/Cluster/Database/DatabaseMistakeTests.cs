@@ -19,6 +19,7 @@ public sealed class DatabaseMistakeTests
     private const string NewSecret = "another-secret-of-at-least-32-characters";
 
     [Fact]
+    [Part(Parts.Cluster)]
     public async Task A_node_with_data_and_a_wrong_setting_does_not_start()
     {
         await using var cluster = await CreateAsync(count: 2);
@@ -75,6 +76,7 @@ public sealed class DatabaseMistakeTests
     }
 
     [Theory]
+    [Part(Parts.Cluster)]
     [InlineData("127.0.0.1", "Check that this node is not already running")]
     [InlineData("192.0.2.1", "Check cluster.bind_addr")]
     public async Task A_peer_port_that_cannot_be_bound_fails_startup_with_the_remedy(string host, string remedy)
@@ -86,6 +88,7 @@ public sealed class DatabaseMistakeTests
     }
 
     [Fact]
+    [Part(Parts.Cluster)]
     public async Task A_node_warns_when_it_changes_the_root_credentials_of_all_nodes()
     {
         await using var cluster = await CreateAsync(count: 1);
@@ -111,6 +114,7 @@ public sealed class DatabaseMistakeTests
     }
 
     [Fact]
+    [Part(Parts.Cluster)]
     public async Task Offline_commands_on_one_node_say_that_they_cannot_read_the_other_nodes()
     {
         await using var cluster = await CreateAsync(count: 3);
@@ -130,13 +134,14 @@ public sealed class DatabaseMistakeTests
         )
         {
             var (exitCode, output) = await node.RunAsync(command);
-            exitCode.ShouldBe(ExitCodes.DamageFound, output);
+            exitCode.ShouldBe(ExitCodes.Failure, output);
             output.ShouldContain("use a running node instead");
             output.ShouldContain("blob-unreadable");
         }
     }
 
     [Fact]
+    [Part(Parts.Cluster)]
     public async Task A_wiped_node_with_a_wrong_setting_waits()
     {
         await using var cluster = await CreateAsync(count: 2);
@@ -165,6 +170,7 @@ public sealed class DatabaseMistakeTests
     }
 
     [Fact]
+    [Part(Parts.Cluster)]
     public async Task New_nodes_create_no_store_until_all_of_them_name_the_same_empty_database()
     {
         await using var cluster = await CreateAsync(count: 2);

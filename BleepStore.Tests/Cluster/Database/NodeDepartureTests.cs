@@ -9,6 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Cluster.Database;
 
 /// <summary>A node sends its clients elsewhere before it is removed.</summary>
+[Part(Parts.Cluster)]
 public sealed class NodeDepartureTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

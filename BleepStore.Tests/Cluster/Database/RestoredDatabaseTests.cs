@@ -7,6 +7,7 @@ using static BleepStore.Tests.Cluster.Database.DatabaseCluster;
 namespace BleepStore.Tests.Cluster.Database;
 
 /// <summary>Servers that meet an incomplete or older copy of their PostgreSQL database.</summary>
+[Part(Parts.Cluster)]
 public sealed class RestoredDatabaseTests
 {
     private static readonly byte[] Body = TestBytes.Make(50_000);
@@ -46,7 +47,7 @@ public sealed class RestoredDatabaseTests
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.LongClusters)]
     public async Task A_server_finds_its_objects_after_restoring_a_dump_that_is_older_than_all_its_disks()
     {
         await using var database = await CreateAsync(count: 1);

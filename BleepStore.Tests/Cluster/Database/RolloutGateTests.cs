@@ -5,6 +5,7 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.Cluster.Database;
 
 /// <summary>The readiness of nodes that know their revision paces a rolling update.</summary>
+[Part(Parts.Cluster)]
 public sealed class RolloutGateTests
 {
     private const string Revision = "BLEEPSTORE_ROLLOUT_REVISION";

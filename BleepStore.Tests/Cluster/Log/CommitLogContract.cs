@@ -123,6 +123,7 @@ public sealed class MemoryLogTests : CommitLogContract
 }
 
 /// <summary>Runs the contract on a dedicated etcd, because compaction affects the whole server.</summary>
+[Part(Parts.Services)]
 public sealed class EtcdLogTests : CommitLogContract
 {
     private EtcdServer? _server;

@@ -92,7 +92,7 @@ public sealed class ConditionalCommitTests : IAsyncLifetime
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task The_outcome_is_unknown_if_the_replica_does_not_receive_the_commit()
     {
         _nodes.Log.IsSilent = true;

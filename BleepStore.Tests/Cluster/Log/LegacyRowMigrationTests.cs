@@ -14,6 +14,7 @@ namespace BleepStore.Tests.Cluster.Log;
 
 /// <summary>Migrates a cluster that stores its rows in etcd, as earlier releases did, to the commit log.</summary>
 [Collection(nameof(NonParallel))]
+[Part(Parts.Services)]
 public sealed class LegacyRowMigrationTests : IAsyncDisposable
 {
     private readonly TemporaryDirectory _directory = new();

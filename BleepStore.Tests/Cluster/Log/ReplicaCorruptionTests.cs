@@ -110,6 +110,7 @@ public sealed class ReplicaCorruptionTests : IAsyncDisposable
     }
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task The_only_replica_can_be_salvaged_with_sqlite3()
     {
         await FillAndStopFirstNodeAsync();

@@ -10,7 +10,8 @@ namespace BleepStore.Tests.Cluster.Log;
 /// Three nodes commit and compact the log while one at a time is stopped, loses unsynced writes or is wiped. Sometimes all nodes lose power.
 /// Every node must always match a reference dictionary. <c>BLEEPSTORE_LONG=1</c> runs a thousand seeds.
 /// </summary>
-[Slow]
+[Part(Parts.Slow)]
+[LongRun]
 public sealed class ReplicatedRowsModelTests : IAsyncDisposable
 {
     private const int Count = 3;

@@ -205,7 +205,7 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task The_log_is_compacted_up_to_the_position_that_all_nodes_have_persisted()
     {
         var first = _machines.Start(0, mostCommits: 1000);

@@ -7,7 +7,7 @@ using BleepStore.Tests.Metadata;
 namespace BleepStore.Tests.Cluster.Log;
 
 /// <summary>All nodes make progress when they write concurrently.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class WritersAtOnceTests : IAsyncDisposable
 {
     private const int Writes = 60;

@@ -1,7 +1,7 @@
 namespace BleepStore.Tests.Deployment.Kubernetes;
 
 /// <summary>Breaks and repairs a cluster on a real kubelet.</summary>
-[Release]
+[Part(Parts.KubernetesFailure)]
 public sealed class ChartFailureTests(KubernetesNode node) : RunningChartTest(node), IClassFixture<KubernetesNode>
 {
     [Fact]

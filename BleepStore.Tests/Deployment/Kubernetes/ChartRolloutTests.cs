@@ -4,7 +4,7 @@ using BleepStore.Tests.EndToEnd.Upgrades;
 namespace BleepStore.Tests.Deployment.Kubernetes;
 
 /// <summary>Upgrades and resizes a cluster on a real kubelet.</summary>
-[Release]
+[Part(Parts.KubernetesRollout)]
 public sealed class ChartRolloutTests(KubernetesNode node) : RunningChartTest(node), IClassFixture<KubernetesNode>
 {
     [Fact]

@@ -1,7 +1,7 @@
 namespace BleepStore.Tests.Deployment.Kubernetes;
 
 /// <summary>Checks, grows and restores volumes on a real kubelet.</summary>
-[Release]
+[Part(Parts.KubernetesStorage)]
 public sealed class ChartStorageTests(KubernetesNode node) : RunningChartTest(node), IClassFixture<KubernetesNode>
 {
     [Fact]

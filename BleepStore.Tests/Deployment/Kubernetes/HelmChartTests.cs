@@ -6,6 +6,7 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.Deployment.Kubernetes;
 
 /// <summary>Installs the chart on a real API server, and starts real servers from the installed resources.</summary>
+[Part(Parts.Cluster)]
 public sealed class HelmChartTests(KubernetesApi api) : IClassFixture<KubernetesApi>
 {
     // Too large to be stored inline in the metadata.
@@ -220,7 +221,7 @@ public sealed class HelmChartTests(KubernetesApi api) : IClassFixture<Kubernetes
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.LongClusters)]
     public async Task A_pod_joins_a_cluster_and_leaves_it_with_its_drives()
     {
         const string Values = "{mode: cluster, persistence: {drives: {count: 2}}, cluster: {replicas: 3}}";
@@ -248,7 +249,7 @@ public sealed class HelmChartTests(KubernetesApi api) : IClassFixture<Kubernetes
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.LongClusters)]
     public async Task A_cluster_is_converted_to_PostgreSQL_by_an_upgrade_and_then_grows_by_several_pods()
     {
         const string Values =

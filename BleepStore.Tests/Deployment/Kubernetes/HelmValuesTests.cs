@@ -13,6 +13,7 @@ public sealed class HelmValuesTests(KubernetesApi api) : IClassFixture<Kubernete
 {
     // Helm reports all schema errors together, and the chart does the same with its own rules, so each case holds several mistakes.
     [Theory]
+    [Part(Parts.Processes)]
     [InlineData(
         """
             mode: distributed
@@ -136,6 +137,7 @@ public sealed class HelmValuesTests(KubernetesApi api) : IClassFixture<Kubernete
     }
 
     [Theory]
+    [Part(Parts.Processes)]
     [InlineData("mode: cluster", "type: RollingUpdate", "subPath:")]
     [InlineData("{mode: cluster, cluster: {updateStrategy: OnDelete}}", "type: OnDelete", "partition:")]
     [InlineData("{mode: cluster, image: {tag: 0.4.0}}", "type: OnDelete", "BLEEPSTORE_CONFIG")]
@@ -152,6 +154,7 @@ public sealed class HelmValuesTests(KubernetesApi api) : IClassFixture<Kubernete
     }
 
     [Theory]
+    [Part(Parts.Processes)]
     [InlineData("podLabels: {team: storage}", "team: storage")]
     [InlineData("config: {server: {region: eu-west-1}}", "BLEEPSTORE__SERVER__REGION, value: \"eu-west-1\"")]
     public async Task The_test_pod_has_the_labels_and_the_region_of_the_servers(string values, string expected)
@@ -164,6 +167,7 @@ public sealed class HelmValuesTests(KubernetesApi api) : IClassFixture<Kubernete
     }
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task OpenShift_assigns_the_user_and_groups()
     {
         var rendered = await api.HelmAsync(
@@ -178,6 +182,7 @@ public sealed class HelmValuesTests(KubernetesApi api) : IClassFixture<Kubernete
     }
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task Declared_buckets_reach_the_server_intact()
     {
         const string Values = """
@@ -219,6 +224,7 @@ public sealed class HelmValuesTests(KubernetesApi api) : IClassFixture<Kubernete
     }
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task The_buckets_of_a_user_give_the_same_policy_as_in_the_configuration_file()
     {
         const string Policy =
@@ -264,6 +270,7 @@ public sealed class HelmValuesTests(KubernetesApi api) : IClassFixture<Kubernete
     }
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task An_empty_request_timeout_omits_the_timeouts_of_a_route()
     {
         const string Values = "httpRoute: {s3: {host: a.example, parentRefs: [{name: public}]}}";
@@ -283,6 +290,7 @@ public sealed class HelmValuesTests(KubernetesApi api) : IClassFixture<Kubernete
     }
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task A_cluster_with_PostgreSQL_can_have_more_than_seven_pods()
     {
         var rendered = await api.HelmAsync(
@@ -298,6 +306,7 @@ public sealed class HelmValuesTests(KubernetesApi api) : IClassFixture<Kubernete
     }
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task The_ingress_gets_a_snippet_for_underscores_only_on_request_and_keeps_the_users_snippet()
     {
         const string values =
@@ -318,6 +327,7 @@ public sealed class HelmValuesTests(KubernetesApi api) : IClassFixture<Kubernete
     }
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task The_chart_passes_lint_and_deploys_the_current_version()
     {
         await api.HelmAsync(input: null, "lint", "--strict", HelmRelease.Chart);

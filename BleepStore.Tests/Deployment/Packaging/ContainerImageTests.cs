@@ -5,7 +5,7 @@ using BleepStore.Tests.Support.Repository;
 namespace BleepStore.Tests.Deployment.Packaging;
 
 /// <summary>Tests the image that <c>dotnet publish /t:PublishContainer</c> builds on a test base image.</summary>
-[Release]
+[Part(Parts.Packages)]
 public sealed class ContainerImageTests
 {
     private const int User = 1654;

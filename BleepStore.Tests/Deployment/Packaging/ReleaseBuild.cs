@@ -57,7 +57,7 @@ public sealed class ReleaseBuild : IDisposable
     public Task<string> GetDirectoryAsync() =>
         Environment.GetEnvironmentVariable("BLEEPSTORE_TEST_RELEASE") is { Length: > 0 } existing
             ? Task.FromResult(Path.GetFullPath(existing))
-            : OnceAsync("build", BuildAsync);
+            : OnceAsync("build", () => BuildAsync(_home.Value.Join("release")));
 
     /// <summary>Returns the archive of the image <c>bleepstore</c> or <c>bleepstore-minio</c> for this host.</summary>
     public async Task<string> GetImageAsync(string name) =>
@@ -117,7 +117,8 @@ public sealed class ReleaseBuild : IDisposable
         }
     }
 
-    private async Task<string> BuildAsync()
+    /// <summary>Runs <c>release.sh</c> without a registry, and returns the output directory.</summary>
+    internal static async Task<string> BuildAsync(string output)
     {
         TestRequirement.Program("mmdebstrap", "Debian's mmdebstrap");
         TestRequirement.Program("etcd", "Debian's etcd-server");
@@ -126,7 +127,6 @@ public sealed class ReleaseBuild : IDisposable
         var etcd = (await RunAsync(work.Path, [], "bash", "-c", "command -v etcd")).Trim();
         var mirror = await EtcdMirror.CreateAsync(work.Path, IsArm ? "arm64" : "amd64", etcd);
         await using var registry = await BaseImageRegistry.StartAsync(await CreateBaseLayerAsync(work.Path));
-        var output = _home.Value.Join("release");
         await RunAsync(
             work.Path,
             [("ETCD_RELEASES", mirror.Url), ("DOTNET_CONTAINER_INSECURE_REGISTRIES", registry.Authority)],

@@ -14,6 +14,7 @@ public sealed class ReleaseScriptTests : IDisposable
     public void Dispose() => _home.Dispose();
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task The_workflows_and_their_scripts_pass_actionlint_and_shellcheck()
     {
         TestRequirement.Program("actionlint", "conda-forge's actionlint");
@@ -54,6 +55,7 @@ public sealed class ReleaseScriptTests : IDisposable
     }
 
     [Theory]
+    [Part(Parts.Processes)]
     [InlineData("--runtimes", "linux-s390x", "Unknown runtime linux-s390x")]
     [InlineData("--runtime", "linux-x64", "Unknown option --runtime")]
     public async Task A_wrong_option_is_rejected_before_the_build(string option, string value, string error)
@@ -69,6 +71,7 @@ public sealed class ReleaseScriptTests : IDisposable
     }
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task An_output_directory_that_has_files_is_rejected_and_kept()
     {
         await File.WriteAllTextAsync(_home.Join("old.zip"), "old", Token);
@@ -81,6 +84,7 @@ public sealed class ReleaseScriptTests : IDisposable
     }
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task An_etcd_that_matches_its_published_checksum_is_extracted()
     {
         var result = await FetchEtcdAsync(await CreateMirrorAsync());
@@ -90,6 +94,7 @@ public sealed class ReleaseScriptTests : IDisposable
     }
 
     [Theory]
+    [Part(Parts.Processes)]
     [InlineData("changed", "but etcd published")]
     [InlineData("unlisted", "does not list")]
     [InlineData("no checksums", "Failed to download")]

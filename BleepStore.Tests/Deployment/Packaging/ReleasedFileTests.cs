@@ -7,7 +7,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Deployment.Packaging;
 
 /// <summary>Checks the files that <c>release.sh</c> writes.</summary>
-[Release]
+[Part(Parts.Packages)]
 public sealed class ReleasedFileTests(ReleaseBuild release)
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

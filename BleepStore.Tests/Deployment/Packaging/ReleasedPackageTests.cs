@@ -8,7 +8,7 @@ using BleepStore.Tests.Support.Repository;
 namespace BleepStore.Tests.Deployment.Packaging;
 
 /// <summary>Uses the released packages and the native binary outside the checkout.</summary>
-[Release]
+[Part(Parts.Packages)]
 public sealed class ReleasedPackageTests(ReleaseBuild release)
 {
     private const string NewestAspire = "17.0.0";

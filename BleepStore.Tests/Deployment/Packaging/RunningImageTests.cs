@@ -5,7 +5,7 @@ using BleepStore.Tests.Support.Repository;
 namespace BleepStore.Tests.Deployment.Packaging;
 
 /// <summary>Runs the released images under podman, in each way that the documentation describes.</summary>
-[Release]
+[Part(Parts.Packages)]
 public sealed class RunningImageTests(ReleaseBuild release, PodmanHost host) : IClassFixture<PodmanHost>, IAsyncLifetime
 {
     private const string Published = "http://127.0.0.1:9000";

@@ -15,6 +15,7 @@ public sealed class ServiceTests
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task Systemd_is_notified_when_the_server_is_ready_and_when_it_stops()
     {
         using var directory = new TemporaryDirectory();

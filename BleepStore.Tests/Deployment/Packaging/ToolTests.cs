@@ -7,7 +7,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Deployment.Packaging;
 
 /// <summary>Tests <c>dotnet tool install bleepstore</c>, from packing to an object that survives a restart.</summary>
-[Release]
+[Part(Parts.Packages)]
 public sealed class ToolTests
 {
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;

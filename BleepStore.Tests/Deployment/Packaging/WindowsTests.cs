@@ -12,7 +12,7 @@ namespace BleepStore.Tests.Deployment.Packaging;
 /// Runs the Windows build under Wine, which enforces the Windows rules for sharing, renaming and deleting open files. Wine 8 cannot accept
 /// TLS connections or import a PEM key, so <c>server.tls</c>, client certificates and clusters are not covered.
 /// </summary>
-[Release]
+[Part(Parts.Packages)]
 public sealed class WindowsTests(WinePrefix wine) : IClassFixture<WinePrefix>, IDisposable
 {
     private const int Packed = 200_000;

@@ -396,12 +396,8 @@ internal static class ClientSteps
             """
         ),
         .. Boto3Steps("boto3"),
-        // Over TLS, boto3 sends unsigned payloads and checksum trailers. The other steps send the same requests as without TLS.
-        .. Boto3Steps("boto3-tls")
-            .Where(step =>
-                RunLength.IsRelease
-                || step.Script.Split(' ')[1] is "bucket" or "multipart" or "checksums" or "connection" or "remove"
-            ),
+        // Over TLS, boto3 sends unsigned payloads and checksum trailers.
+        .. Boto3Steps("boto3-tls"),
         new("aws-sdk-js", "make a bucket", "step bucket"),
         new("aws-sdk-js", "store and fetch the tree of awkward names", "step tree && same_tree \"$TREE\" down"),
         new("aws-sdk-js", "streams with checksum trailers", "step trailers"),

@@ -18,8 +18,36 @@ public sealed class ClientTests(ITestOutputHelper output)
             : [.. ClientTable.Clients.Where(client => client.IsForThisMachine).Select(client => client.Name)];
 
     [Theory]
+    [Part(Parts.Clients)]
     [MemberData(nameof(ClientNames))]
-    public async Task The_client_gets_through_all_of_its_steps(string client)
+    public Task The_client_completes_a_journey(string client) =>
+        RunAsync(client, client is "aws" or "mc" ? StepsOf(client) : RoundTripOf(client));
+
+    [Theory]
+    [Part(Parts.Matrix)]
+    [MemberData(nameof(ClientNames))]
+    public Task The_client_gets_through_all_of_its_steps(string client) => RunAsync(client, StepsOf(client));
+
+    [Fact]
+    public void Every_client_has_steps_and_every_step_a_client()
+    {
+        var clients = ClientTable.Clients.Select(client => client.Name);
+        ClientSteps.All.Select(step => step.Client).Distinct().ShouldBe(clients, ignoreOrder: true);
+        ClientSteps.All.Select(step => step.ToString()).ShouldBeUnique();
+    }
+
+    private static List<ClientStep> StepsOf(string client) => [.. ClientSteps.All.Where(step => step.Client == client)];
+
+    /// <summary>Returns the steps up to the first that compares downloaded data with its source.</summary>
+    private static List<ClientStep> RoundTripOf(string client)
+    {
+        var steps = StepsOf(client);
+        var last = steps.FindIndex(step => step.Script.Split(' ', '\n').Any(word => word is "same" or "same_tree"));
+        last.ShouldBeGreaterThanOrEqualTo(0, $"No step of {client} compares a download.");
+        return steps[..(last + 1)];
+    }
+
+    private async Task RunAsync(string client, List<ClientStep> steps)
     {
         var seed = int.Parse(
             Environment.GetEnvironmentVariable("BLEEPSTORE_TEST_SEED") ?? "20240",
@@ -34,7 +62,7 @@ public sealed class ClientTests(ITestOutputHelper output)
         run.Set("TREE_FILES", TestTree.CreateAwkward(run.Tree, seed).ToString(CultureInfo.InvariantCulture));
 
         List<string> failures = [];
-        foreach (var step in ClientSteps.All.Where(step => step.Client == client))
+        foreach (var step in steps)
         {
             try
             {
@@ -50,13 +78,5 @@ public sealed class ClientTests(ITestOutputHelper output)
 
         failures.ShouldBeEmpty();
         run.ServerErrors().ShouldBeEmpty();
-    }
-
-    [Fact]
-    public void Every_client_has_steps_and_every_step_a_client()
-    {
-        var clients = ClientTable.Clients.Select(client => client.Name);
-        ClientSteps.All.Select(step => step.Client).Distinct().ShouldBe(clients, ignoreOrder: true);
-        ClientSteps.All.Select(step => step.ToString()).ShouldBeUnique();
     }
 }

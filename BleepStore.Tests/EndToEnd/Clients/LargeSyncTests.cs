@@ -7,6 +7,7 @@ namespace BleepStore.Tests.EndToEnd.Clients;
 /// Uploading and downloading a directory tree with <c>aws s3 sync</c> preserves every byte.
 /// 200 files and 60 MiB; 2,000 files and 1 GiB with <c>BLEEPSTORE_LONG=1</c>.
 /// </summary>
+[Part(Parts.Clients)]
 public sealed class LargeSyncTests(ITestOutputHelper output)
 {
     private const int Seed = 7;

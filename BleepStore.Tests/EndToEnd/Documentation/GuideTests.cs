@@ -5,6 +5,7 @@ using BleepStore.Tests.Support.Repository;
 namespace BleepStore.Tests.EndToEnd.Documentation;
 
 /// <summary>Runs the commands of the guides with the real AWS CLI, against one server that has the guides' configuration.</summary>
+[Part(Parts.Clients)]
 public sealed class GuideTests
 {
     private static readonly string[] Pages =
@@ -28,7 +29,7 @@ public sealed class GuideTests
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.Integrations)]
     public async Task The_commands_in_the_recipes_have_the_documented_results()
     {
         TestRequirement.Program("restic", "Debian's restic");

@@ -6,7 +6,7 @@ using BleepStore.Tests.WebConsole;
 namespace BleepStore.Tests.EndToEnd.Documentation;
 
 /// <summary>Builds the manual with MkDocs, and reads it in a browser that has no network.</summary>
-[Release]
+[Part(Parts.Integrations)]
 public sealed class ManualSiteTests(ConsoleFixture console)
 {
     [Fact]

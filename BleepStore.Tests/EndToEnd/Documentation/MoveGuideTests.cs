@@ -12,6 +12,7 @@ namespace BleepStore.Tests.EndToEnd.Documentation;
 /// Runs every command of "Move a store", with a real MinIO as tier and replica. Each host is a directory, and <c>systemctl</c> controls a
 /// server in the test process.
 /// </summary>
+[Part(Parts.Clients)]
 public sealed class MoveGuideTests : IAsyncLifetime
 {
     private const string ClaimSection = "Claim the store";
@@ -136,9 +137,9 @@ public sealed class MoveGuideTests : IAsyncLifetime
         await _bucket.ShouldBeIntactAsync("STANDARD");
         await _store.RunSuccessfullyAsync("backup", Backups, "--keep", "1");
         (await DescribeProviderAsync()).ShouldBe(before);
-        File.Delete(
-            Path.Join(Backups, "snapshots", MovingStore.ListSnapshots(Backups).Except(snapshots).Single() + ".json")
-        );
+        var manifest = MovingStore.ListSnapshots(Backups).Except(snapshots).Single() + ".json";
+        File.Delete(Path.Join(Backups, "snapshots", manifest));
+        File.Delete(Path.Join(Backups, "copies", "snapshots", manifest));
         MovingStore.ListSnapshots(Backups).ShouldBe(snapshots);
         await _store.StopAsync();
         _store = original;

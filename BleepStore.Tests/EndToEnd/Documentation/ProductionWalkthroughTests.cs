@@ -4,7 +4,7 @@ using BleepStore.Tests.Support.Repository;
 namespace BleepStore.Tests.EndToEnd.Documentation;
 
 /// <summary>Runs the production walkthrough as root, in private namespaces whose drives are loop devices.</summary>
-[Release]
+[Part(Parts.Integrations)]
 public sealed class ProductionWalkthroughTests
 {
     // Every directory that the walkthrough changes is private. A loop device that is detached while open disappears with the last process.

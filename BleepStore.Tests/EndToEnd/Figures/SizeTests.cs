@@ -13,6 +13,7 @@ namespace BleepStore.Tests.EndToEnd.Figures;
 /// Memory must not grow with object size, startup time with garbage, or the cost of a page with its position. The short tests always run. The explicit ones
 /// (<c>-explicit only</c>) repeat them at larger sizes and print the measurements.
 /// </summary>
+[Part(Parts.Processes)]
 public sealed class SizeTests(ITestOutputHelper output)
 {
     private const long MiB = 1 << 20;

@@ -13,6 +13,8 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.EndToEnd.Formats;
 
 /// <summary>Verifies that clusters written by earlier releases open intact. The tests share fixed ports, so they belong in one class.</summary>
+[Part(Parts.Cluster)]
+[LongRun]
 public sealed class ClusterFormatTests
 {
     // The fixtures' membership records contain these addresses.
@@ -57,7 +59,7 @@ public sealed class ClusterFormatTests
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.Upgrades)]
     public async Task A_cluster_converts_to_PostgreSQL_intact()
     {
         ThreeNodeCluster.RequireEtcd();

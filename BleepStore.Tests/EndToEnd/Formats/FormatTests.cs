@@ -11,7 +11,7 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.EndToEnd.Formats;
 
 /// <summary>Verifies that stores, backups and exports written by earlier releases open intact. <c>make.py</c> generates the fixtures.</summary>
-[Smoke]
+[LongRun]
 public sealed class FormatTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -154,6 +154,7 @@ public sealed class FormatTests
     }
 
     [Theory]
+    [Part(Parts.Smoke)]
     [MemberData(nameof(Fixtures), "postgres-")]
     public async Task A_PostgreSQL_store_opens_intact(string name)
     {
@@ -177,9 +178,9 @@ public sealed class FormatTests
     }
 
     [Theory]
+    [Part(Parts.Services)]
     [MemberData(nameof(Fixtures), "dynamodb-")]
     [MemberData(nameof(Fixtures), "firestore-")]
-    [Slow]
     public async Task A_cloud_store_opens_intact_and_keeps_its_layout_until_it_is_exported_and_imported(string name)
     {
         using var fixture = new FormatFixture(name);

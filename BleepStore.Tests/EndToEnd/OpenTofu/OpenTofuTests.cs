@@ -14,7 +14,7 @@ namespace BleepStore.Tests.EndToEnd.OpenTofu;
 /// Runs OpenTofu and the real AWS provider through the life cycle of every supported resource. Each command costs about ten seconds of CPU
 /// time, so the plan between creating and updating runs only with <c>BLEEPSTORE_LONG=1</c>.
 /// </summary>
-[Release]
+[Part(Parts.Integrations)]
 public sealed class OpenTofuTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -10,6 +10,7 @@ public sealed class BrokerRotationTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task Redis_gets_a_new_password()
     {
         await using var redis = await RedisBroker.StartAsync(Token);
@@ -23,6 +24,7 @@ public sealed class BrokerRotationTests
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task RabbitMQ_gets_a_new_password()
     {
         await using var rabbit = await RabbitMqBroker.StartAsync(Token);
@@ -43,6 +45,7 @@ public sealed class BrokerRotationTests
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task NATS_gets_a_new_password()
     {
         using var files = new TemporaryDirectory();

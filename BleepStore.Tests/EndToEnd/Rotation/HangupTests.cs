@@ -7,6 +7,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.EndToEnd.Rotation;
 
 /// <summary>SIGHUP makes a server process read its certificate and secret files again, and never ends it.</summary>
+[Part(Parts.Processes)]
 public sealed class HangupTests
 {
     private const string First = "the-first-admin-token";

@@ -16,6 +16,7 @@ public sealed class StoreRotationTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task PostgreSQL_gets_a_new_password_and_then_a_new_role()
     {
         await using var postgres = await PostgresServer.StartAsync(isDurable: false, Token);
@@ -65,6 +66,7 @@ public sealed class StoreRotationTests
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task Etcd_gets_a_new_password()
     {
         await using var etcd = await EtcdServer.StartWithAsync("--max-txn-ops=8192", "--bcrypt-cost=4");
@@ -159,6 +161,7 @@ public sealed class StoreRotationTests
 
     // The emulators know only one key, so the clients must go to another one and come back.
     [Fact]
+    [Part(Parts.Services)]
     public async Task Cosmos_DB_and_Blob_Storage_try_a_new_key_and_return_to_the_one_that_works()
     {
         await using var azurite = new Azurite();
@@ -186,6 +189,7 @@ public sealed class StoreRotationTests
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task DynamoDB_gets_new_keys_from_the_AWS_credentials_file()
     {
         await using var proxy = await AccessProxy.StartAsync((await SharedServers.GetDynamoAsync()).Endpoint.Port);
@@ -210,6 +214,7 @@ public sealed class StoreRotationTests
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task The_directory_gets_a_new_lookup_password()
     {
         await using var ldap = await OpenLdapServer.StartAsync();

@@ -130,7 +130,7 @@ public sealed class SharedTierTests : IAsyncLifetime
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task A_tier_in_a_bucket_of_the_same_store_gets_a_warning()
     {
         await _site.Store.StartAsync();

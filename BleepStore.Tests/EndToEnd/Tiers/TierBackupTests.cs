@@ -5,12 +5,12 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.EndToEnd.Tiers;
 
 /// <summary>Backups and restores of a store that has data in a tier.</summary>
+[Part(Parts.Slow)]
 public sealed class TierBackupTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    [Slow]
     public async Task A_restore_fills_an_empty_tier_and_leaves_any_other_alone()
     {
         await using var provider = await TestServer.StartAsync(options => options.Set("server.buckets.0", "blobs"));
@@ -75,7 +75,6 @@ public sealed class TierBackupTests
     }
 
     [Theory]
-    [Slow]
     [InlineData("GLACIER", false)]
     [InlineData("GLACIER", true)]
     [InlineData(TieredBucket.Infrequent, true)]
@@ -105,7 +104,6 @@ public sealed class TierBackupTests
     }
 
     [Fact]
-    [Slow]
     public async Task A_read_only_server_reads_archived_objects()
     {
         await using var site = await TieredSite.StartAsync();
@@ -120,7 +118,6 @@ public sealed class TierBackupTests
     }
 
     [Fact]
-    [Slow]
     public async Task A_backup_during_an_outage_fails_but_protects_the_other_data()
     {
         await using var site = await TieredSite.StartAsync();
@@ -149,7 +146,6 @@ public sealed class TierBackupTests
     }
 
     [Fact]
-    [Slow]
     public async Task A_lost_tier_is_refilled_from_a_backup()
     {
         await using var site = await TieredSite.StartAsync();
@@ -170,7 +166,6 @@ public sealed class TierBackupTests
     }
 
     [Fact]
-    [Slow]
     public async Task A_bucket_restore_writes_to_the_tier_of_each_class_or_else_as_STANDARD()
     {
         await using var site = await TieredSite.StartAsync();

@@ -7,12 +7,12 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.EndToEnd.Tiers;
 
 /// <summary>The checks of a store that has data in a tier.</summary>
+[Part(Parts.Slow)]
 public sealed class TierCheckTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    [Slow]
     public async Task Checks_read_a_tier_only_on_request_and_then_find_its_faults()
     {
         await using var site = await TieredSite.StartAsync();
@@ -53,7 +53,6 @@ public sealed class TierCheckTests
     }
 
     [Fact]
-    [Slow]
     public async Task An_unavailable_tier_fails_a_check_that_needs_it_but_is_no_damage()
     {
         await using var site = await TieredSite.StartAsync();
@@ -90,7 +89,6 @@ public sealed class TierCheckTests
     }
 
     [Fact]
-    [Slow]
     public async Task Damage_elsewhere_decides_the_exit_code_while_a_tier_is_unavailable()
     {
         await using var site = await TieredSite.StartAsync();
@@ -106,7 +104,6 @@ public sealed class TierCheckTests
     }
 
     [Fact]
-    [Slow]
     public async Task One_unreadable_blob_is_no_outage_of_its_tier()
     {
         await using var site = await TieredSite.StartAsync();
@@ -128,8 +125,9 @@ public sealed class TierCheckTests
         )
         {
             output.ShouldContain("blob-unreadable: files/bad");
-            output.TrimEnd().ShouldEndWith("1 damaged");
-            output.ShouldNotContain("were not");
+            output.ShouldContain("did not complete");
+            output.ShouldNotContain("files/good");
+            output.ShouldNotContain("data in tier");
         }
 
         await site.Store.RunSuccessfullyAsync("restore", site.Backups, "--bucket", "files");
@@ -137,7 +135,6 @@ public sealed class TierCheckTests
     }
 
     [Fact]
-    [Slow]
     public async Task A_scrub_that_skips_the_tier_does_not_clear_damage_found_there()
     {
         await using var site = await TieredSite.StartAsync();

@@ -7,10 +7,10 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.EndToEnd.Tiers;
 
 /// <summary>The procedures that replace the metadata of a store that has data in a tier.</summary>
+[Part(Parts.Slow)]
 public sealed class TierMetadataTests
 {
     [Fact]
-    [Slow]
     public async Task A_metadata_import_follows_the_moves_since_the_export_and_finds_missing_blobs()
     {
         await using var site = await TieredSite.StartAsync();
@@ -49,7 +49,6 @@ public sealed class TierMetadataTests
     }
 
     [Fact]
-    [Slow]
     public async Task The_metadata_log_of_a_pool_recovers_moves()
     {
         await using var store = new PoolDeployment(disks: 3, "2+1");
@@ -80,6 +79,7 @@ public sealed class TierMetadataTests
     }
 
     [Fact]
+    [Part(Parts.Cluster)]
     public async Task A_store_keeps_its_tier_when_it_converts_to_a_cluster_and_back()
     {
         await using var provider = await TestServer.StartAsync(options => options.Set("server.buckets.0", "blobs"));

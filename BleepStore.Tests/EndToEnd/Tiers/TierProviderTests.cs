@@ -14,6 +14,7 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.EndToEnd.Tiers;
 
 /// <summary>Runs the <see cref="TierJourney"/> with each real provider, and on each kind of deployment.</summary>
+[Part(Parts.Services)]
 public sealed class TierProviderTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
@@ -35,7 +36,7 @@ public sealed class TierProviderTests : IDisposable
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.Integrations)]
     public async Task Garage_serves_as_a_tier()
     {
         await using var garage = await GarageServer.StartAsync();
@@ -60,7 +61,7 @@ public sealed class TierProviderTests : IDisposable
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.Integrations)]
     public async Task Azurite_serves_as_a_tier()
     {
         await using var azurite = new Azurite();
@@ -87,7 +88,7 @@ public sealed class TierProviderTests : IDisposable
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.Integrations)]
     public async Task The_emulator_of_Google_Cloud_Storage_serves_as_a_tier()
     {
         await using var server = await GcsServer.StartAsync();
@@ -113,7 +114,7 @@ public sealed class TierProviderTests : IDisposable
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.LongClusters)]
     public async Task A_Raft_cluster_has_a_tier()
     {
         await using var cluster = new InProcessCluster(count: 3);
@@ -121,7 +122,7 @@ public sealed class TierProviderTests : IDisposable
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.LongClusters)]
     public async Task A_database_cluster_has_a_tier()
     {
         await using var cluster = await DatabaseCluster.CreateAsync(count: 3);
@@ -129,7 +130,7 @@ public sealed class TierProviderTests : IDisposable
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.Integrations)]
     public async Task Stateless_servers_have_a_tier()
     {
         await using var primary = await TestServer.StartAsync(_ => { });

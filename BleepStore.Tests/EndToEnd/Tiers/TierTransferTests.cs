@@ -10,6 +10,7 @@ using BleepStore.Tests.Transfer.Replication;
 namespace BleepStore.Tests.EndToEnd.Tiers;
 
 /// <summary>Transitions together with the features that copy, compare or count versions.</summary>
+[Part(Parts.Slow)]
 public sealed class TierTransferTests
 {
     private const string Files = TestDeployment.Bucket;
@@ -17,7 +18,6 @@ public sealed class TierTransferTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    [Slow]
     public async Task A_move_changes_no_backup_quota_or_key()
     {
         await using var site = await TieredSite.StartAsync();
@@ -59,7 +59,6 @@ public sealed class TierTransferTests
     }
 
     [Fact]
-    [Slow]
     public async Task Replication_reads_archives_sends_no_move_and_fills_the_tier_that_a_rule_names()
     {
         await using var site = await TieredSite.StartAsync();
@@ -112,7 +111,6 @@ public sealed class TierTransferTests
     }
 
     [Fact]
-    [Slow]
     public async Task A_rewind_writes_to_the_tier_and_takes_no_transition_for_a_change()
     {
         await using var site = await TieredSite.StartAsync();
@@ -136,7 +134,6 @@ public sealed class TierTransferTests
     }
 
     [Theory]
-    [Slow]
     [InlineData(true, "COLD")]
     [InlineData(false, TieredBucket.Infrequent)]
     public async Task An_import_uses_the_tier_that_is_named_like_a_MinIO_class(bool isMinioMode, string expected)
@@ -181,7 +178,6 @@ public sealed class TierTransferTests
     }
 
     [Theory]
-    [Slow]
     [InlineData(true, 0, "GLACIER")]
     [InlineData(false, 1, "STANDARD")]
     public async Task An_import_keeps_an_archive_class_if_a_tier_serves_it(bool hasTier, int exitCode, string expected)
@@ -223,7 +219,6 @@ public sealed class TierTransferTests
     }
 
     [Fact]
-    [Slow]
     public async Task An_import_keeps_the_transitions_that_a_tier_serves_and_copies_nothing_again_after_a_move()
     {
         await using var source = await TieredSite.StartAsync();

@@ -16,7 +16,7 @@ namespace BleepStore.Tests.EndToEnd.Upgrades;
 /// Replaces the previous release with this build, one server at a time, while clients write to a replicated bucket through every server.
 /// When you add a shared format, make this test write it while both releases run.
 /// </summary>
-[Release]
+[Part(Parts.Upgrades)]
 public sealed class RollingUpgradeTests(ITestOutputHelper output)
 {
     private const string ReplicaBucket = "replica";

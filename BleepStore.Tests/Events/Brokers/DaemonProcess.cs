@@ -28,6 +28,7 @@ internal sealed class DaemonProcess : IAsyncDisposable
     /// <summary>Starts the process. It inherits no environment variable except PATH.</summary>
     public DaemonProcess(ToolCommand command)
     {
+        TestSelection.RequireProcessPart();
         _command = command;
         var start = new ProcessStartInfo(command.FileName, command.Arguments)
         {

@@ -8,6 +8,8 @@ namespace BleepStore.Tests.Faults.Crash;
 /// Simulates power loss, which unlike a kill can discard unsynced changes. <c>BLEEPSTORE_CRASH_DISKS</c> sets the number of disk states generated from a
 /// recording of a real server, and <c>BLEEPSTORE_SEED</c> the seed. A failing disk is kept with its recording.
 /// </summary>
+[Part(Parts.Faults)]
+[LongRun]
 public sealed class CrashDiskTests(CrashDiskTests.FirstRecording first, ITestOutputHelper output)
     : IClassFixture<CrashDiskTests.FirstRecording>
 {
@@ -129,7 +131,7 @@ public sealed class CrashDiskTests(CrashDiskTests.FirstRecording first, ITestOut
     }
 
     [Fact]
-    [Smoke]
+    [Part(Parts.Smoke)]
     public async Task After_a_power_loss_all_acknowledged_data_is_intact_and_nothing_leaks()
     {
         var disks = RunLength.Of(usual: 100, release: 300, "BLEEPSTORE_CRASH_DISKS");

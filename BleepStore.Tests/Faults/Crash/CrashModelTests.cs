@@ -4,7 +4,7 @@ using BleepStore.Tests.Faults.Crash.Recording;
 namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>Tests which changes a power loss can discard.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class CrashModelTests
 {
     private const ulong RootInode = 1;

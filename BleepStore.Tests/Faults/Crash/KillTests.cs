@@ -9,6 +9,8 @@ namespace BleepStore.Tests.Faults.Crash;
 /// SIGKILL of the real process, with requests in flight, at named steps and at random moments. <c>BLEEPSTORE_KILLS</c> sets how often,
 /// <c>BLEEPSTORE_SEED</c> repeats a run.
 /// </summary>
+[Part(Parts.Smoke)]
+[LongRun]
 public sealed class KillTests(ITestOutputHelper output)
 {
     private const int Workers = 6;
@@ -37,7 +39,6 @@ public sealed class KillTests(ITestOutputHelper output)
     ];
 
     [Fact]
-    [Smoke]
     public async Task A_killed_server_keeps_every_acknowledged_object_intact_and_leaks_no_blob()
     {
         var token = TestContext.Current.CancellationToken;

@@ -11,6 +11,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>Sends SIGKILL to a real server during a lifecycle pass.</summary>
+[Part(Parts.Faults)]
 public sealed class LifecycleKillTests
 {
     // More objects than the rate limit allows in one second, which is when the position is first saved.

@@ -3,6 +3,8 @@ using BleepStore.Tests.Faults.Crash.Recording;
 namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>Power loss while objects are renamed with hard links. <c>BLEEPSTORE_CRASH_DISKS</c> sets the number of simulated losses.</summary>
+[Part(Parts.Faults)]
+[LongRun]
 public sealed class LinkCrashTests
 {
     private const int Seed = 20261229;

@@ -5,6 +5,7 @@ namespace BleepStore.Tests.Faults.Crash;
 /// <summary>
 /// After a failed sync, the next process reads data that never reached the disk. Writes that it acknowledges must still survive a power loss.
 /// </summary>
+[Part(Parts.Faults)]
 public sealed class LostSyncTests(ITestOutputHelper output)
 {
     private const int Seed = 7;

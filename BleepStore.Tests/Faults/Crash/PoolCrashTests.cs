@@ -6,6 +6,8 @@ namespace BleepStore.Tests.Faults.Crash;
 /// Power loss on a server with several disks, during writes, repair, a drain and a change of the code. Every second loss also destroys the metadata.
 /// <c>BLEEPSTORE_CRASH_DISKS</c> sets the number of simulated losses, and <c>BLEEPSTORE_SEED</c> the seed.
 /// </summary>
+[Part(Parts.Faults)]
+[LongRun]
 public sealed class PoolCrashTests(PoolCrashTests.Recorded recorded, ITestOutputHelper output)
     : IClassFixture<PoolCrashTests.Recorded>
 {

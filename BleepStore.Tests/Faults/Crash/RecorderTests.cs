@@ -4,6 +4,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>The recorder handles every call that changes files, including calls that the server does not use yet.</summary>
+[Part(Parts.Faults)]
 public sealed class RecorderTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -6,6 +6,8 @@ namespace BleepStore.Tests.Faults.Crash;
 /// Simulates power loss during root key rotations, including ones interrupted by a kill. Every acknowledged secret must be readable after the next start.
 /// Supports <c>BLEEPSTORE_CRASH_DISKS</c> and <c>BLEEPSTORE_SEED</c>.
 /// </summary>
+[Part(Parts.Faults)]
+[LongRun]
 public sealed class RootKeyCrashTests(RootKeyCrashTests.RotationsRecording rotations, ITestOutputHelper output)
     : IClassFixture<RootKeyCrashTests.RotationsRecording>
 {

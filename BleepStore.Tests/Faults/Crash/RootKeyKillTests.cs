@@ -8,6 +8,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>Sends SIGKILL to a real server at every step of a root key rotation. Every access key must still authenticate after the next start.</summary>
+[Part(Parts.Faults)]
 public sealed class RootKeyKillTests
 {
     private const int Keys = 20;

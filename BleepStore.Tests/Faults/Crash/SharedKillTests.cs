@@ -8,6 +8,7 @@ namespace BleepStore.Tests.Faults.Crash;
 /// Two servers share PostgreSQL and an S3 backend. Each server and the database are killed in turn while clients write through both servers. Writes that one
 /// server acknowledged are read through the other. <c>BLEEPSTORE_LONG=1</c> runs 60 kills.
 /// </summary>
+[Part(Parts.Faults)]
 public sealed class SharedKillTests(ITestOutputHelper output)
 {
     private static readonly int Rounds = Environment.GetEnvironmentVariable("BLEEPSTORE_LONG") == "1" ? 60 : 3;

@@ -3,6 +3,7 @@ using BleepStore.Tests.Faults.Crash.Recording;
 namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>Files that a killed startup created are visible to the next start, but not yet durable.</summary>
+[Part(Parts.Faults)]
 public sealed class StartCrashTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

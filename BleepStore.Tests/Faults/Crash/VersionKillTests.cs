@@ -8,6 +8,8 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>Kills a real server while clients write and delete versions. Supports <c>BLEEPSTORE_KILLS</c> and <c>BLEEPSTORE_SEED</c>.</summary>
+[Part(Parts.Faults)]
+[LongRun]
 public sealed class VersionKillTests(ITestOutputHelper output)
 {
     private const int Workers = 4;

@@ -5,18 +5,22 @@ using BleepStore.Tests.Metadata.Servers;
 namespace BleepStore.Tests.Faults.Lifetime;
 
 /// <summary>Runs stores through their whole lifetime. See <c>docs/internals/lifetime.md</c>.</summary>
-[Slow]
 public sealed class LifetimeTests(ITestOutputHelper output)
 {
+    [Fact]
+    [Part(Parts.Smoke)]
+    public Task A_store_keeps_its_promises_for_a_lifetime() => RunAsync([LifetimePlan.Draw(1)], postgres: null);
+
+    // Add each seed that has found a fault.
     [Theory]
-    [Smoke]
-    [InlineData(1)]
+    [Part(Parts.LongFaults)]
     [InlineData(2)]
     [InlineData(4)]
-    public Task A_store_keeps_its_promises_for_a_lifetime(int seed) =>
-        RunAsync([LifetimePlan.Draw(seed)], postgres: null);
+    public async Task Fixed_seeds_pass(int seed) =>
+        await RunAsync([LifetimePlan.Draw(seed)], (await SharedServers.GetPostgresAsync()).ConnectionString);
 
     [Fact]
+    [Part(Parts.LongFaults)]
     public async Task Every_feature_meets_every_event()
     {
         LifetimePlan[] plans =
@@ -33,7 +37,7 @@ public sealed class LifetimeTests(ITestOutputHelper output)
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.Fresh)]
     public async Task Fresh_seeds_pass()
     {
         var limit = TimeSpan.FromSeconds(RunLength.Of(600, 600, "BLEEPSTORE_LIFETIME_SECONDS"));
@@ -47,7 +51,6 @@ public sealed class LifetimeTests(ITestOutputHelper output)
     }
 
     [Fact]
-    [Smoke]
     public async Task A_failure_shrinks_to_the_steps_that_cause_it()
     {
         var plan = LifetimePlan.Draw(0);

@@ -4,6 +4,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Faults.Operators;
 
 /// <summary>Runs <see cref="OperatorFaultRun"/> for a short time. docs/internals/fault-runs.md has the command for a run of any length.</summary>
+[Part(Parts.Faults)]
 public sealed class OperatorFaultTests(ITestOutputHelper output)
 {
     // The first steps of this seed drain a disk, replace a disk and lose power.
@@ -14,7 +15,7 @@ public sealed class OperatorFaultTests(ITestOutputHelper output)
         RunAsync(Seed, seconds: 0);
 
     [Fact]
-    [Release]
+    [Part(Parts.LongFaults)]
     public Task Five_minutes_of_random_operator_actions_lose_no_acknowledged_change() =>
         RunAsync(seed: 1, seconds: 300);
 

@@ -10,6 +10,7 @@ using static BleepStore.Tests.Faults.Replication.PromiseSource;
 namespace BleepStore.Tests.Faults.Replication;
 
 /// <summary>No key or header stops replication to a real server, and the status and <c>verify</c> name exactly the keys that did not arrive.</summary>
+[Part(Parts.Faults)]
 public sealed class AwkwardObjectTests
 {
     private static readonly string Long = new('x', 300);
@@ -30,7 +31,7 @@ public sealed class AwkwardObjectTests
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.Integrations)]
     public async Task SeaweedFS_gets_everything_that_it_can_hold()
     {
         await using var server = await SeaweedServer.StartAsync();
@@ -38,7 +39,7 @@ public sealed class AwkwardObjectTests
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.Integrations)]
     public async Task Ceph_gets_everything()
     {
         await using var server = await CephServer.StartAsync();

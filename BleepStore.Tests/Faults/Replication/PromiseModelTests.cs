@@ -8,6 +8,7 @@ namespace BleepStore.Tests.Faults.Replication;
 /// After any sequence of operations, both sites serve the same current objects, or the status lists the keys that differ. Supports
 /// <c>BLEEPSTORE_SEED</c> and <c>BLEEPSTORE_MODEL_RUNS</c>.
 /// </summary>
+[LongRun]
 public sealed class PromiseModelTests(ITestOutputHelper output)
 {
     [Theory]
@@ -24,7 +25,7 @@ public sealed class PromiseModelTests(ITestOutputHelper output)
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.Integrations)]
     public async Task MinIO_serves_the_same_objects()
     {
         await using var server = await MinioServer.StartAsync();
@@ -35,7 +36,7 @@ public sealed class PromiseModelTests(ITestOutputHelper output)
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.Integrations)]
     public async Task Garage_serves_the_same_objects()
     {
         await using var server = await GarageServer.StartAsync();
@@ -46,7 +47,7 @@ public sealed class PromiseModelTests(ITestOutputHelper output)
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.Integrations)]
     public async Task SeaweedFS_serves_the_same_objects()
     {
         await using var server = await SeaweedServer.StartAsync();
@@ -54,7 +55,7 @@ public sealed class PromiseModelTests(ITestOutputHelper output)
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.Integrations)]
     public async Task Ceph_serves_the_same_objects()
     {
         await using var server = await CephServer.StartAsync();

@@ -7,6 +7,8 @@ namespace BleepStore.Tests.Faults.Replication;
 /// The recovery point stays true while the source, the destination and the link fail. Supports <c>BLEEPSTORE_SEED</c> and
 /// <c>BLEEPSTORE_TEST_REPLICATION_ROUNDS</c>.
 /// </summary>
+[Part(Parts.Faults)]
+[LongRun]
 public sealed class ReplicationFaultTests(ITestOutputHelper output)
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -5,6 +5,8 @@ using static BleepStore.Tests.Maintenance.Tiering.TransitionRules;
 namespace BleepStore.Tests.Faults.Tiering;
 
 /// <summary>Kills a real server at each step of a transition and of a recall.</summary>
+[Part(Parts.Faults)]
+[LongRun]
 public sealed class TierKillTests
 {
     // In this order, each kill leaves work for the next one.

@@ -14,6 +14,7 @@ namespace BleepStore.Tests.Faults.Tiering;
 /// Races transitions and recalls against clients, a drain, backups, replication, kills, a full tier and a clone, on a disk pool with a
 /// local and an S3 tier. A seed repeats the operations and the order of the actions, but not their timing.
 /// </summary>
+[Part(Parts.Faults)]
 public sealed class TierRaceTests : IAsyncDisposable
 {
     private const string Archive = "archive";
@@ -51,7 +52,7 @@ public sealed class TierRaceTests : IAsyncDisposable
         RunAsync(RunLength.Of(1, 1, "BLEEPSTORE_SEED"), rounds: 1);
 
     [Theory]
-    [Release]
+    [Part(Parts.LongFaults)]
     [InlineData(2)]
     [InlineData(3)]
     public Task Every_version_survives_a_long_run(int seed) => RunAsync(seed, rounds: 3);

@@ -26,7 +26,7 @@ public sealed class JobContractTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task Each_job_of_a_server_with_a_pool_degrades_its_health_while_it_fails()
     {
         var time = new FakeTimeProvider(TimeProvider.System.GetUtcNow());
@@ -124,6 +124,7 @@ public sealed class JobContractTests
     }
 
     [Fact]
+    [Part(Parts.Cluster)]
     public async Task Each_job_of_a_cluster_reports_a_failure_and_continues()
     {
         await using var cluster = new InProcessCluster(count: 2);

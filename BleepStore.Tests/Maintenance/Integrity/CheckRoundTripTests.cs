@@ -12,7 +12,7 @@ using Microsoft.Extensions.Hosting;
 namespace BleepStore.Tests.Maintenance.Integrity;
 
 /// <summary>Scrub, fsck and the orphan scan query a remote database per page of objects, not per object.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class CheckRoundTripTests
 {
     private const int PerKind = 130;

@@ -5,7 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Maintenance.Integrity;
 
 /// <summary>A check of an intact store finds nothing and changes nothing. A store that is in use is rejected.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class CleanStoreTests : IDisposable
 {
     private readonly IntegrityFixture _bed = new();

@@ -76,7 +76,7 @@ public sealed class DefaultScrubTests : IDisposable
     }
 
     [Theory]
-    [Slow]
+    [Part(Parts.Slow)]
     [InlineData("30d", false)]
     [InlineData("0", false)]
     [InlineData("0", true)]
@@ -97,7 +97,7 @@ public sealed class DefaultScrubTests : IDisposable
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task Without_a_schedule_a_scrub_that_an_operator_stopped_stays_stopped()
     {
         await using (var first = await StartAsync("0"))
@@ -114,7 +114,7 @@ public sealed class DefaultScrubTests : IDisposable
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task Damage_that_a_scrub_has_passed_is_reported_until_a_complete_scrub_is_clean()
     {
         await using (var first = await StartAsync("0"))
@@ -196,6 +196,30 @@ public sealed class DefaultScrubTests : IDisposable
             await checks.Scrub.Completion;
             return run.ShouldNotBeNull();
         }
+    }
+
+    [Fact]
+    [Part(Parts.Slow)]
+    public async Task A_scrub_that_passed_an_unreadable_blob_marks_nothing_and_stays_incomplete_after_a_restart()
+    {
+        await using (var first = await StartAsync("0"))
+        {
+            await IntegrityFixture.PutAsync(first.Client, "unreadable");
+            var file = _bed.BlobFiles().ShouldHaveSingleItem();
+            File.Delete(file);
+            Directory.CreateDirectory(file);
+            await BeginSlowScrubAsync(first, isInline: false);
+            await first.StopAsync(Token);
+        }
+
+        await using var server = await StartAsync("0");
+        var checks = server.Services.GetRequiredService<IntegrityChecks>();
+        await checks.Scrub.Completion;
+
+        checks.Scrub.Run!.State.ShouldBe(CheckState.Failed);
+        checks.Progress.IsUnfinished.ShouldBeFalse();
+        checks.LastScrubbed.ShouldBeNull();
+        checks.ListFindings().ShouldBeEmpty();
     }
 
     // The first object takes a moment, and the second one minutes.

@@ -18,7 +18,7 @@ namespace BleepStore.Tests.Maintenance.Integrity;
 /// <summary>
 /// Concurrent changes and garbage collection between any two steps of a check must not produce a finding. Every step is tested.
 /// </summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class InterruptedCheckTests : IAsyncDisposable
 {
     private const string Bucket = "bucket";

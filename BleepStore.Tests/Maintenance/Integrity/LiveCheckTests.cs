@@ -10,7 +10,7 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.Maintenance.Integrity;
 
 /// <summary>Checks through the admin API of a running server find corruption, but do not report in-flight writes and deletes.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class LiveCheckTests : IDisposable
 {
     private const string AdminToken = "admin-token-of-the-tests";

@@ -15,7 +15,7 @@ public sealed class VersionCheckTests : IDisposable
     public void Dispose() => _bed.Dispose();
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task A_store_is_clean_after_any_versioned_workload()
     {
         var seed = Seeds.Of("BLEEPSTORE_SEED", 20261126);

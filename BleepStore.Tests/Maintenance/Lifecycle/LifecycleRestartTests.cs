@@ -301,7 +301,7 @@ public abstract class LifecycleRestartTests<TEngine> : StoreTest<TEngine>
 }
 
 /// <summary>Restarts of the pass on SQLite.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class SqliteLifecycleRestartTests : LifecycleRestartTests<SqliteEngine>;
 
 /// <summary>Restarts of the pass in memory.</summary>

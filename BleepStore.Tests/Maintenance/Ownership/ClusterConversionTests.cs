@@ -5,10 +5,10 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.Maintenance.Ownership;
 
 /// <summary>Converting a single node to a cluster keeps its objects and its ownership of the storage.</summary>
+[Part(Parts.Cluster)]
 public sealed class ClusterConversionTests
 {
     [Theory]
-    [Slow]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_converted_store_is_healthy_and_keeps_new_writes_after_a_restart(bool isGateway)

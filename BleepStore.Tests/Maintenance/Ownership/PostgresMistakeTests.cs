@@ -6,6 +6,7 @@ using Npgsql;
 namespace BleepStore.Tests.Maintenance.Ownership;
 
 /// <summary>Operator mistakes with a real PostgreSQL server.</summary>
+[Part(Parts.Services)]
 public sealed class PostgresMistakeTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -6,7 +6,7 @@ namespace BleepStore.Tests.Maintenance.Ownership;
 /// Applies operator mistakes in a seeded random order between writes, undoes each one, and checks that the store and its backup still have every
 /// object that was acknowledged in the history that is kept.
 /// </summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class RandomOperatorTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private static readonly int[] Sizes = [100, 20_000, 300_000];
@@ -144,7 +144,7 @@ public sealed class RandomOperatorTests(ITestOutputHelper output) : IAsyncLifeti
                 .Order(StringComparer.Ordinal)
         )
         {
-            if (file.StartsWith(Path.Join(Backup, "snapshots"), StringComparison.Ordinal) || loss.Next(2) == 0)
+            if (Directory.GetParent(file)!.Name == "snapshots" || loss.Next(2) == 0)
             {
                 File.Delete(file);
             }

@@ -4,6 +4,7 @@ using BleepStore.Tests.Storage.Gateways;
 namespace BleepStore.Tests.Maintenance.Ownership;
 
 /// <summary>A cluster node accepts an empty disk only if a peer can refill it.</summary>
+[Part(Parts.Cluster)]
 public sealed class UnmountedClusterTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

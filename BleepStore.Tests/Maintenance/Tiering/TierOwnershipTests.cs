@@ -254,7 +254,7 @@ public sealed class TierOwnershipTests : IAsyncLifetime
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Cluster)]
     public async Task A_cluster_writes_to_a_tier_only_when_every_node_has_it_and_its_pool_leaves_those_blobs_alone()
     {
         await using var provider = await TestServer.StartAsync();
@@ -296,7 +296,7 @@ public sealed class TierOwnershipTests : IAsyncLifetime
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task A_provider_that_never_answers_holds_up_neither_startup_nor_local_deletions()
     {
         await using var provider = await TestServer.StartAsync();

@@ -7,7 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Maintenance.Tiering;
 
 /// <summary><c>bleepstore tier recall</c> on a disk pool with two local tiers and a declared transition.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class TierRecallTests : IAsyncLifetime
 {
     private const string Bucket = PoolDeployment.Bucket;

@@ -9,7 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Maintenance.Tiering;
 
 /// <summary>Moves to an S3 tier in a cluster, and together with replication.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class TierServerTests : IAsyncLifetime
 {
     private const string Bucket = TestDeployment.Bucket;
@@ -26,6 +26,7 @@ public sealed class TierServerTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _provider.DisposeAsync();
 
     [Fact]
+    [Part(Parts.Cluster)]
     public async Task One_node_of_a_cluster_runs_the_transitions_and_every_node_can_recall()
     {
         await using var cluster = new InProcessCluster(count: 2);

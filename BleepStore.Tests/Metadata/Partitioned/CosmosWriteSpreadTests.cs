@@ -1,6 +1,7 @@
 namespace BleepStore.Tests.Metadata.Partitioned;
 
 /// <summary>The distribution of writes in a new Cosmos DB store, as counted by the emulator.</summary>
+[Part(Parts.Services)]
 public sealed class CosmosWriteSpreadTests : StoreTest<CosmosEngine>
 {
     [Fact]

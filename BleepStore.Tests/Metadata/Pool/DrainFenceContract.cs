@@ -37,7 +37,9 @@ public abstract class DrainFenceContract<TEngine> : PoolCatalogTest<TEngine>
 }
 
 /// <summary>The drain fence on PostgreSQL.</summary>
+[Part(Parts.Services)]
 public sealed class PostgresDrainFenceTests : DrainFenceContract<PostgresEngine>;
 
 /// <summary>The drain fence on the replicated log of a Raft cluster.</summary>
+[Part(Parts.Matrix)]
 public sealed class ReplicatedDrainFenceTests : DrainFenceContract<ReplicatedEngine>;

@@ -510,10 +510,13 @@ public sealed class MemoryPoolCatalogTests : PoolCatalogContract<MemoryEngine>;
 public sealed class SqlitePoolCatalogTests : PoolCatalogContract<SqliteEngine>;
 
 /// <summary>The contract on PostgreSQL.</summary>
+[Part(Parts.Services)]
 public sealed class PostgresPoolCatalogTests : PoolCatalogContract<PostgresEngine>;
 
 /// <summary>The contract on a cluster's replicated rows.</summary>
+[Part(Parts.Matrix)]
 public sealed class ReplicatedPoolCatalogTests : PoolCatalogContract<ReplicatedEngine>;
 
 /// <summary>The contract on the shared database with the smallest transactions.</summary>
+[Part(Parts.Matrix)]
 public sealed class DynamoPoolCatalogTests : PoolCatalogContract<DynamoEngine>;

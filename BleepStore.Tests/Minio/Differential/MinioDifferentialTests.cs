@@ -7,6 +7,8 @@ namespace BleepStore.Tests.Minio.Differential;
 /// Sends seeded request sequences to a real MinIO server and to MinIO mode, and reports all differences that the manual does not list.
 /// <c>BLEEPSTORE_MINIO_SEED</c> selects other sequences, and <c>BLEEPSTORE_MINIO_REQUESTS</c> sets the number of requests.
 /// </summary>
+[Part(Parts.Clients)]
+[LongRun]
 public sealed class MinioDifferentialTests(ITestOutputHelper output)
 {
     private const int UsualSeed = 20261229;

@@ -349,7 +349,7 @@ public sealed class ConfigApplyTests : IAsyncDisposable
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public void Any_text_survives_an_export()
     {
         string[] pieces =

@@ -11,12 +11,13 @@ using static BleepStore.Tests.Provisioning.Declarations.DeclaredSite;
 namespace BleepStore.Tests.Provisioning.Declarations;
 
 /// <summary>The nodes of a cluster apply one declaration together, and an older one does not undo a newer one.</summary>
+[Part(Parts.Slow)]
 public sealed class DeclarationRolloutTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    [Release]
+    [Part(Parts.LongClusters)]
     public async Task A_node_that_restarts_with_the_older_file_does_not_undo_the_newer_one()
     {
         await using var cluster = new InProcessCluster(count: 3);
@@ -68,7 +69,6 @@ public sealed class DeclarationRolloutTests
     }
 
     [Fact]
-    [Slow]
     public async Task A_thousand_users_and_buckets_are_applied_once_and_a_restart_writes_nothing()
     {
         await using var site = new DeclaredSite();

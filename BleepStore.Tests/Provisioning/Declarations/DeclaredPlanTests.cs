@@ -72,7 +72,7 @@ public sealed class DeclaredPlanTests : IAsyncDisposable
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task A_count_that_stops_early_says_so()
     {
         await _site.StartAsync("server: {buckets: [files]}");

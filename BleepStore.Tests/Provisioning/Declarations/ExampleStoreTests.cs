@@ -59,7 +59,7 @@ public sealed class ExampleStoreTests : IAsyncLifetime
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task Everything_in_the_example_works_on_its_store_and_on_a_store_made_from_an_export()
     {
         // The standby is down at first. That delays only the replicas.
@@ -122,7 +122,7 @@ public sealed class ExampleStoreTests : IAsyncLifetime
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task The_file_means_the_same_however_an_editor_saves_it()
     {
         string[] texts =

@@ -3,13 +3,13 @@ using BleepStore.Api.CommandLine;
 namespace BleepStore.Tests.Provisioning.Declarations;
 
 /// <summary>A restored copy of a store that starts with the original's configuration.</summary>
+[Part(Parts.Slow)]
 public sealed class RestoredDeclarationTests
 {
     private const string Rule =
         "{Status: Enabled, Filter: {}, DeleteMarkerReplication: {Status: Enabled}, Destination: {Bucket: 'arn:aws:s3:::copy'}}";
 
     [Fact]
-    [Slow]
     public async Task A_declared_destination_that_the_backup_lacks_is_paused_until_replication_is_resumed()
     {
         await using var original = new DeclaredSite();

@@ -144,6 +144,7 @@ public sealed class RestartCheckTests : IAsyncDisposable
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task A_Vault_token_that_ends_soon_is_a_warning()
     {
         await using var vault = await VaultServer.StartAsync("main");
@@ -170,6 +171,7 @@ public sealed class RestartCheckTests : IAsyncDisposable
     }
 
     [Fact]
+    [Part(Parts.Cluster)]
     public async Task The_command_asks_every_node_of_a_cluster()
     {
         await using var cluster = new InProcessCluster(count: 3);

@@ -223,6 +223,7 @@ public sealed class RestartOracleTests : IAsyncDisposable
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task Predicts_that_a_restart_cures_a_revoked_database_login()
     {
         await using var postgres = await PostgresServer.StartAsync(isDurable: false, Token);
@@ -291,6 +292,7 @@ public sealed class RestartOracleTests : IAsyncDisposable
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task Predicts_a_restart_after_the_database_role_has_lost_its_login()
     {
         await using var postgres = await PostgresServer.StartAsync(isDurable: false, Token);
@@ -309,6 +311,7 @@ public sealed class RestartOracleTests : IAsyncDisposable
     }
 
     [Theory]
+    [Part(Parts.Services)]
     [InlineData("destroyed", "root_key")]
     [InlineData("replaced", null)]
     [InlineData("limited", null)]
@@ -350,6 +353,7 @@ public sealed class RestartOracleTests : IAsyncDisposable
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task Predicts_a_restart_with_a_mistyped_service_key_of_an_SSE_KMS_key()
     {
         await using var vault = await VaultServer.StartAsync("documents");

@@ -17,6 +17,7 @@ public sealed class AwsKmsTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task A_store_moves_from_Vault_to_AWS_KMS()
     {
         TestRequirement.Program("moto_server", "conda-forge's moto");

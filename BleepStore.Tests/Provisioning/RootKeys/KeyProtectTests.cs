@@ -14,6 +14,7 @@ using static BleepStore.Tests.Provisioning.RootKeys.KeySteps;
 namespace BleepStore.Tests.Provisioning.RootKeys;
 
 /// <summary>A store with a key service keeps no plaintext key, and its copies open only through the service.</summary>
+[Part(Parts.Services)]
 public sealed class KeyProtectTests
 {
     private const string Material = "encryption.kms.keys.0.material";
@@ -23,7 +24,7 @@ public sealed class KeyProtectTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    [Smoke]
+    [Part(Parts.Smoke)]
     public async Task A_converted_pool_and_its_new_backups_contain_no_plaintext_key()
     {
         await using var vault = await VaultServer.StartAsync("main", "imported", "generated");
@@ -143,7 +144,7 @@ public sealed class KeyProtectTests
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.LongClusters)]
     public async Task The_wrapped_keys_move_into_a_cluster_and_back()
     {
         await using var vault = await VaultServer.StartAsync("main", "documents");

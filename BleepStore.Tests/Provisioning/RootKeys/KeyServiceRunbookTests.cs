@@ -7,6 +7,7 @@ using static BleepStore.Tests.Provisioning.RootKeys.KeySteps;
 namespace BleepStore.Tests.Provisioning.RootKeys;
 
 /// <summary>Follows the key service guide: its Vault commands and configuration as written, and then each row of its recovery table.</summary>
+[Part(Parts.Clients)]
 public sealed class KeyServiceRunbookTests
 {
     private const string Page = "operate/key-service.md";

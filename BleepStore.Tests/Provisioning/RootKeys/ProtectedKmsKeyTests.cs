@@ -32,6 +32,7 @@ public sealed class ProtectedKmsKeyTests : IAsyncDisposable
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task A_key_ends_at_the_check_after_its_revocation_and_outlasts_only_a_short_outage()
     {
         await using var vault = await VaultServer.StartAsync("kept", "revoked");
@@ -81,6 +82,7 @@ public sealed class ProtectedKmsKeyTests : IAsyncDisposable
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task Background_work_treats_an_outage_as_an_outage()
     {
         await using var vault = await VaultServer.StartAsync("documents");
@@ -125,6 +127,7 @@ public sealed class ProtectedKmsKeyTests : IAsyncDisposable
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task A_bucket_restore_skips_an_object_if_only_the_key_of_this_store_is_denied()
     {
         await using var vault = await VaultServer.StartAsync("documents");
@@ -154,6 +157,7 @@ public sealed class ProtectedKmsKeyTests : IAsyncDisposable
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task Material_that_was_removed_too_early_is_reported_and_can_be_added_again()
     {
         const string setting = "encryption.kms.keys.0.material";

@@ -27,6 +27,7 @@ public sealed class ServiceRotationTests : IDisposable
     public void Dispose() => _home.Dispose();
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task The_old_key_opens_sessions_after_a_restart_until_they_have_expired()
     {
         await using var vault = await VaultServer.StartAsync("main");
@@ -74,6 +75,7 @@ public sealed class ServiceRotationTests : IDisposable
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task Servers_that_share_a_database_convert_and_rotate_under_load()
     {
         await using var vault = await VaultServer.StartAsync("main");
@@ -107,7 +109,7 @@ public sealed class ServiceRotationTests : IDisposable
     }
 
     [Theory]
-    [Release]
+    [Part(Parts.LongClusters)]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_cluster_rotates_under_load_and_while_a_node_is_down(bool isConverted)
@@ -151,13 +153,14 @@ public sealed class ServiceRotationTests : IDisposable
     }
 
     [Theory]
+    [Part(Parts.Integrations)]
     [InlineData("protect")]
     [InlineData("rotate")]
-    [Release]
     public Task A_server_that_is_killed_at_each_step_loses_no_secret(string command) =>
         KillAsync(command, "published", "switched", "rewrapped", "store-key", "finished");
 
     [Fact]
+    [Part(Parts.Services)]
     public Task A_server_that_is_killed_after_the_switch_finishes_the_conversion_without_its_key_file() =>
         KillAsync("protect", "switched");
 

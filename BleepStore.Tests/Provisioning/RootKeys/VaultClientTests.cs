@@ -25,6 +25,7 @@ public sealed class VaultClientTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task Each_mistake_gets_its_own_error_and_creates_no_key()
     {
         await using var vault = await VaultServer.StartAsync("main", "other");
@@ -79,6 +80,7 @@ public sealed class VaultClientTests : IDisposable
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task Every_login_method_outlasts_its_token()
     {
         await using var vault = await VaultServer.StartAsync("main");

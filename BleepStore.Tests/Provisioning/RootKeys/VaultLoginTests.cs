@@ -8,6 +8,7 @@ using static BleepStore.Tests.Provisioning.RootKeys.KeySteps;
 namespace BleepStore.Tests.Provisioning.RootKeys;
 
 /// <summary>Logins to a real Vault are rare, never lock a role, and cost a restart check nothing that the next start needs.</summary>
+[Part(Parts.Services)]
 public sealed class VaultLoginTests : IDisposable
 {
     private const string Role = "auth/approle/role/server";

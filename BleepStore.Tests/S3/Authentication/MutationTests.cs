@@ -6,6 +6,7 @@ using BleepStore.Tests.Support.Http;
 namespace BleepStore.Tests.S3.Authentication;
 
 /// <summary>A signed request with one changed character is rejected with an S3 error, becomes anonymous, or keeps its signed meaning.</summary>
+[Part(Parts.Slow)]
 public sealed class MutationTests
 {
     private const string Alphabet = "abcXYZ0189%&=+/;:,. \"-_~é?#";
@@ -15,7 +16,6 @@ public sealed class MutationTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    [Slow]
     public async Task A_mutated_request_has_no_permissions_or_keeps_its_meaning(string kind)
     {
         const int seed = 20130524;

@@ -63,8 +63,8 @@ public sealed class ActionTableTests : IAsyncLifetime
     }
 
     [Theory]
+    [Part(Parts.Slow)]
     [MemberData(nameof(SampleRequests.Names), MemberType = typeof(SampleRequests))]
-    [Slow]
     public async Task A_user_needs_every_listed_action_and_no_other(string operation)
     {
         var definition = SampleRequests.Definition(operation);

@@ -428,7 +428,7 @@ public sealed class MemoryEncryptedCopyTests(MemoryApiHost fixture)
         IClassFixture<MemoryApiHost>;
 
 /// <summary>Uses SQLite and local files.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class DurableEncryptedCopyTests(DurableApiHost fixture)
     : EncryptedCopyTests(fixture),
         IClassFixture<DurableApiHost>;

@@ -7,6 +7,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.S3.Encryption;
 
 /// <summary>The data directory and log of a real server contain no plaintext or keys, even after a kill and a restart.</summary>
+[Part(Parts.Processes)]
 public sealed class EncryptionOnDiskTests
 {
     private const string Bucket = "secrets";

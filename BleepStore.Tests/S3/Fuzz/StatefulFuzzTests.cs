@@ -11,7 +11,7 @@ namespace BleepStore.Tests.S3.Fuzz;
 /// model, and the server must not fail or hang. <c>BLEEPSTORE_FUZZ_SEED</c> repeats a run, <c>BLEEPSTORE_FUZZ_REQUESTS</c> sets the number of requests, and
 /// <c>BLEEPSTORE_LONG=1</c> raises it to 100,000.
 /// </summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class StatefulFuzzTests(ITestOutputHelper output)
 {
     private const int ShortRun = 2500;

@@ -8,6 +8,7 @@ namespace BleepStore.Tests.S3.Mutation;
 /// listed in <see cref="ExplainedMutants"/>. <c>-explicit only</c> covers all authentication and authorization code: signature and token parsing, signed
 /// bodies, policies, ACLs, Block Public Access and the final access decision. Each area runs in separate processes to limit memory use.
 /// </summary>
+[Part(Parts.Processes)]
 public sealed class CodeMutationTests(ITestOutputHelper output)
 {
     private const string Policy = "PolicyDocumentTests ConditionTests PublicPolicyTests PolicyParserTests";

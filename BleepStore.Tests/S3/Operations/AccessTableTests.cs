@@ -141,8 +141,8 @@ public sealed class AccessTableTests : IAsyncLifetime
             );
 
     [Theory]
+    [Part(Parts.Slow)]
     [MemberData(nameof(Grants))]
-    [Slow]
     public async Task A_grant_allows_only_its_operations(string permission, string on, string grantee)
     {
         var table = on == "bucket" ? OpenedByBucketGrant : OpenedByObjectGrant;

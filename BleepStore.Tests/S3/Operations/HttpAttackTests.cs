@@ -369,7 +369,7 @@ public sealed class HttpAttackTests : IAsyncLifetime
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task A_very_slow_sender_is_disconnected()
     {
         await using var slow = await S3TestHost.StartAsync(configure: services =>

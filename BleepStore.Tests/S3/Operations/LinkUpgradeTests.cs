@@ -10,6 +10,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>When a store with a shared database may link copies.</summary>
+[Part(Parts.Services)]
 public sealed class LinkUpgradeTests : StoreTest<DynamoEngine>
 {
     [Fact]

@@ -31,8 +31,8 @@ public sealed class ListingTests(ListingTests.Fixture fixture) : IClassFixture<L
         };
 
     [Theory]
+    [Part(Parts.Slow)]
     [MemberData(nameof(Pages))]
-    [Slow]
     public async Task Concatenated_pages_match_the_reference_listing(string prefix, string delimiter, int size)
     {
         var expected = Compute(prefix, delimiter).ToList();

@@ -426,7 +426,7 @@ public sealed class MemoryMultipartReadTests(MemoryApiHost fixture)
         IClassFixture<MemoryApiHost>;
 
 /// <inheritdoc/>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class DurableMultipartReadTests(DurableApiHost fixture)
     : MultipartReadTests(fixture),
         IClassFixture<DurableApiHost>;

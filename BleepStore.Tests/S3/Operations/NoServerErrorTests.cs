@@ -139,7 +139,6 @@ public abstract class NoServerErrorTests(ApiHost fixture)
     ];
 
     [Fact]
-    [Slow]
     public async Task No_random_request_makes_the_server_fail()
     {
         var seed = Seeds.Of("BLEEPSTORE_SEED", 20261126);
@@ -219,6 +218,7 @@ public abstract class NoServerErrorTests(ApiHost fixture)
 }
 
 /// <inheritdoc/>
+[Part(Parts.Slow)]
 public sealed class MemoryNoServerErrorTests(MemoryApiHost fixture)
     : NoServerErrorTests(fixture),
         IClassFixture<MemoryApiHost>;

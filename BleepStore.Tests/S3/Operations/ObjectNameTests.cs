@@ -93,8 +93,8 @@ public sealed class ObjectNameTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _attack.DisposeAsync();
 
     [Theory]
+    [Part(Parts.Slow)]
     [MemberData(nameof(Keys))]
-    [Slow]
     public async Task A_key_is_preserved_byte_for_byte_everywhere(string key)
     {
         var target = "/names/" + Escape(key);

@@ -11,7 +11,7 @@ namespace BleepStore.Tests.S3.Operations;
 /// Generates valid and malformed requests from the operation definitions. The server must respond promptly and never with an internal
 /// error. <c>BLEEPSTORE_FUZZ_REQUESTS</c> sets the number of requests, and <c>BLEEPSTORE_FUZZ_SEED</c> repeats a run.
 /// </summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class RequestFuzzTests(ITestOutputHelper output)
 {
     private static readonly string[] Texts =

@@ -7,7 +7,7 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Forged signatures against every operation and every payload form, over the wire: refused, without effect, nothing stored.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class SignatureAttackTests(SignatureAttackTests.Fixture fixture)
     : IClassFixture<SignatureAttackTests.Fixture>
 {

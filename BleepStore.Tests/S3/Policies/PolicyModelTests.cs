@@ -6,7 +6,8 @@ using BleepStore.S3.Rules.Policies;
 namespace BleepStore.Tests.S3.Policies;
 
 /// <summary>Evaluates random policies and requests with the real engine and a simple reference implementation.</summary>
-[Slow]
+[Part(Parts.Slow)]
+[LongRun]
 public sealed class PolicyModelTests
 {
     private static readonly string[] Actions = ["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:ListBucket"];

@@ -8,6 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.S3.Tiering;
 
 /// <summary>The period of a restore, and its events.</summary>
+[Part(Parts.Slow)]
 public sealed class RestorePeriodTests
 {
     private const string Notification =
@@ -15,7 +16,6 @@ public sealed class RestorePeriodTests
         + "</QueueConfiguration></NotificationConfiguration>";
 
     [Fact]
-    [Slow]
     public async Task A_restore_lasts_until_midnight_can_be_extended_and_publishes_its_events()
     {
         var time = new FakeTimeProvider(new DateTimeOffset(2030, 1, 1, 10, 30, 0, TimeSpan.Zero));

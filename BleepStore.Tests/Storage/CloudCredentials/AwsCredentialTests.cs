@@ -5,6 +5,7 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.Storage.CloudCredentials;
 
 /// <summary>Runs the server and its commands with each kind of AWS role.</summary>
+[Part(Parts.Processes)]
 public sealed class AwsCredentialTests : IAsyncLifetime
 {
     private IdentityServer _identity = null!;

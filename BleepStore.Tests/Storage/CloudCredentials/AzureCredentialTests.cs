@@ -11,6 +11,7 @@ using Npgsql;
 namespace BleepStore.Tests.Storage.CloudCredentials;
 
 /// <summary>Runs the server with each kind of Microsoft Entra ID identity.</summary>
+[Part(Parts.Processes)]
 public sealed class AzureCredentialTests : IAsyncLifetime
 {
     private IdentityServer _identity = null!;
@@ -35,6 +36,7 @@ public sealed class AzureCredentialTests : IAsyncLifetime
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task Blob_Storage_and_PostgreSQL_renew_a_managed_identity_and_survive_an_outage()
     {
         await using var postgres = await PostgresServer.StartAsync(isDurable: false, Token);
@@ -86,6 +88,7 @@ public sealed class AzureCredentialTests : IAsyncLifetime
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task Blob_Storage_and_Cosmos_DB_renew_a_workload_identity_and_survive_an_outage()
     {
         var cosmos = await SharedServers.GetCosmosAsync();

@@ -169,6 +169,7 @@ public sealed class DocumentedPermissionTests
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task Cosmos_DB_needs_exactly_the_documented_permissions()
     {
         var cosmos = await SharedServers.GetCosmosAsync();
@@ -206,6 +207,7 @@ public sealed class DocumentedPermissionTests
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task Firestore_needs_exactly_the_documented_permissions()
     {
         await using var proxy = await AccessProxy.StartAsync(

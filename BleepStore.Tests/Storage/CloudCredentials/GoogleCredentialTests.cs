@@ -33,6 +33,7 @@ public sealed class GoogleCredentialTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _identity.DisposeAsync();
 
     [Theory]
+    [Part(Parts.Services)]
     [InlineData("service_account")]
     [InlineData("external_account")]
     public async Task Firestore_and_Cloud_Storage_accept_a_credentials_file(string type)
@@ -73,6 +74,7 @@ public sealed class GoogleCredentialTests : IAsyncLifetime
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task Firestore_and_Cloud_Storage_renew_a_workload_identity_and_survive_an_outage()
     {
         await using var google = await GcsServer.StartAsync();

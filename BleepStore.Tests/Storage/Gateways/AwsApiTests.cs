@@ -51,7 +51,7 @@ public sealed class AwsPartCopyTests(AwsApiHost fixture) : PartCopyTests(fixture
 public sealed class AwsMultipartTests(AwsApiHost fixture) : MultipartTests(fixture), IClassFixture<AwsApiHost>;
 
 /// <inheritdoc cref="AwsObjectReadTests"/>
-[Slow]
+[Part(Parts.Matrix)]
 public sealed class AwsMultipartReadTests(AwsApiHost fixture) : MultipartReadTests(fixture), IClassFixture<AwsApiHost>;
 
 /// <inheritdoc cref="AwsObjectReadTests"/>
@@ -63,7 +63,7 @@ public sealed class AwsEncryptedObjectTests(AwsApiHost fixture)
         IClassFixture<AwsApiHost>;
 
 /// <inheritdoc cref="AwsObjectReadTests"/>
-[Slow]
+[Part(Parts.Matrix)]
 public sealed class AwsGarbageCollectorTests(AwsApiHost fixture)
     : GarbageCollectorTests(fixture),
         IClassFixture<AwsApiHost>;

@@ -7,7 +7,7 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.Storage.Gateways;
 
 /// <summary>An S3 server that fails.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class AwsFaultTests(TestServerFixture upstream) : ProviderFaultTests, IClassFixture<TestServerFixture>
 {
     private protected override async ValueTask<Uri> StartAsync()

@@ -8,6 +8,7 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.Storage.Gateways;
 
 /// <summary>Tests crashes, integrity checks and startup failures of a server process on the S3 storage backend.</summary>
+[Part(Parts.Processes)]
 public sealed class AwsServerTests(TestServerFixture upstream) : IClassFixture<TestServerFixture>
 {
     private const string Blobs = "blobs";

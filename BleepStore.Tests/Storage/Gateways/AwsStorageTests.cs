@@ -5,7 +5,7 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.Storage.Gateways;
 
 /// <summary>Blobs on an S3 server, which is a separate BleepStore instance.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class AwsStorageTests(TestServerFixture upstream) : ProviderContract, IClassFixture<TestServerFixture>
 {
     private const string Bucket = "blobs";

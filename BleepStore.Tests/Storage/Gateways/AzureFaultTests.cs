@@ -4,6 +4,7 @@ using BleepStore.Storage.Gateways;
 namespace BleepStore.Tests.Storage.Gateways;
 
 /// <summary>An Azure Blob Storage that fails.</summary>
+[Part(Parts.Services)]
 public sealed class AzureFaultTests(Azurite azurite) : ProviderFaultTests, IClassFixture<Azurite>
 {
     private protected override ValueTask<Uri> StartAsync()

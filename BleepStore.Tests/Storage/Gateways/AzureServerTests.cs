@@ -1,6 +1,7 @@
 namespace BleepStore.Tests.Storage.Gateways;
 
 /// <summary>Tests a server process on Azure with realistic credentials.</summary>
+[Part(Parts.Services)]
 public sealed class AzureServerTests(Azurite azurite) : IClassFixture<Azurite>
 {
     [Fact]

@@ -5,6 +5,7 @@ using BleepStore.Storage.Gateways;
 namespace BleepStore.Tests.Storage.Gateways;
 
 /// <summary>Blobs in a container of Azure Blob Storage.</summary>
+[Part(Parts.Services)]
 public sealed class AzureStorageTests(Azurite azurite) : ProviderContract, IClassFixture<Azurite>
 {
     /// <summary>Azure expires uncommitted blocks itself. Until then, they must not appear as blobs.</summary>

@@ -5,6 +5,7 @@ using BleepStore.Emulators;
 namespace BleepStore.Tests.Storage.Gateways;
 
 /// <summary>Tests a server process on Google Cloud Storage with realistic credentials.</summary>
+[Part(Parts.Processes)]
 public sealed class GcpServerTests(GcsFixture google) : IClassFixture<GcsFixture>
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

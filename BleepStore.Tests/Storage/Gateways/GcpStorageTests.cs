@@ -6,7 +6,7 @@ using BleepStore.Storage.Gcp;
 namespace BleepStore.Tests.Storage.Gateways;
 
 /// <summary>Blobs in a bucket of Google Cloud Storage.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class GcpStorageTests(GcsFixture server) : ProviderContract, IClassFixture<GcsFixture>
 {
     /// <summary>Google Cloud Storage cannot list unfinished uploads.</summary>
@@ -25,7 +25,7 @@ public sealed class GcpStorageTests(GcsFixture server) : ProviderContract, IClas
 }
 
 /// <summary>A Google Cloud Storage that fails.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class GcpFaultTests(GcsFixture server) : ProviderFaultTests, IClassFixture<GcsFixture>
 {
     private protected override ValueTask<Uri> StartAsync() => ValueTask.FromResult(server.Endpoint);

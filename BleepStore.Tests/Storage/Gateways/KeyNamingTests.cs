@@ -210,7 +210,7 @@ public abstract class KeyNamingTests : ObjectStorageContract
 }
 
 /// <summary>Key-based naming on an S3 server, which is a separate BleepStore instance.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class AwsKeyNamingTests(TestServerFixture upstream) : KeyNamingTests, IClassFixture<TestServerFixture>
 {
     private protected override bool ShowsEarlierVersions => true;
@@ -243,7 +243,7 @@ public sealed class AwsKeyNamingTests(TestServerFixture upstream) : KeyNamingTes
 }
 
 /// <summary>In a bucket of Google Cloud Storage.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class GcpKeyNamingTests(GcsFixture server) : KeyNamingTests, IClassFixture<GcsFixture>
 {
     private protected override bool ShowsEarlierVersions => false;
@@ -255,7 +255,7 @@ public sealed class GcpKeyNamingTests(GcsFixture server) : KeyNamingTests, IClas
 }
 
 /// <summary>In a container of Azure Blob Storage, whose account keeps versions.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class AzureKeyNamingTests : KeyNamingTests
 {
     private AzureServer? _server;

@@ -7,6 +7,7 @@ using BleepStore.Tests.Metadata.Servers;
 namespace BleepStore.Tests.Storage.Gateways;
 
 /// <summary>The provider contract on MinIO, under a prefix.</summary>
+[Part(Parts.Services)]
 public sealed class MinioStorageTests : ProviderContract
 {
     [Fact]
@@ -27,6 +28,7 @@ public sealed class MinioStorageTests : ProviderContract
 }
 
 /// <summary>Key-based naming on MinIO, which maps keys to directories.</summary>
+[Part(Parts.Matrix)]
 public sealed class MinioKeyNamingTests : KeyNamingTests
 {
     private protected override bool ShowsEarlierVersions => true;

@@ -42,7 +42,7 @@ public sealed class SqliteCopyTests(SqliteApiHost fixture) : CopyTests(fixture),
 public sealed class SqliteMultipartTests(SqliteApiHost fixture) : MultipartTests(fixture), IClassFixture<SqliteApiHost>;
 
 /// <inheritdoc cref="SqliteObjectReadTests"/>
-[Slow]
+[Part(Parts.Matrix)]
 public sealed class SqliteGarbageCollectorTests(SqliteApiHost fixture)
     : GarbageCollectorTests(fixture),
         IClassFixture<SqliteApiHost>;

@@ -76,6 +76,7 @@ public sealed class SqliteStorageTests : ObjectStorageContract
     }
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task A_server_killed_in_uploads_keeps_what_it_acknowledged_and_nothing_else()
     {
         await using var server = await ServerProcess.StartAsync(

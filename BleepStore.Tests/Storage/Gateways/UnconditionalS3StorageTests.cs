@@ -5,7 +5,7 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.Storage.Gateways;
 
 /// <summary>The provider contract, including the store identity and the owner file, on a server without conditional writes.</summary>
-[Slow]
+[Part(Parts.Matrix)]
 public sealed class UnconditionalS3StorageTests(TestServerFixture upstream)
     : ProviderContract,
         IClassFixture<TestServerFixture>

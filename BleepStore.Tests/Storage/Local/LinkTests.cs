@@ -114,7 +114,7 @@ public sealed class LinkTests
     }
 
     [Fact]
-    [Release]
+    [Part(Parts.Integrations)]
     public async Task A_file_at_the_link_limit_is_not_linked()
     {
         await using var store = new LocalStore();

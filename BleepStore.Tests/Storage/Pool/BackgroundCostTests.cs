@@ -23,12 +23,13 @@ namespace BleepStore.Tests.Storage.Pool;
 /// Counts the database traffic of background work in two stores, of which one has ten times the objects of the other.
 /// <c>BLEEPSTORE_TEST_INDEX_OBJECTS</c> sets the size of the smaller one.
 /// </summary>
+[Part(Parts.Slow)]
+[LongRun]
 public sealed class BackgroundCostTests(ITestOutputHelper output)
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    [Slow]
     public async Task Background_work_costs_what_it_touches()
     {
         var objects = RunLength.Of(2000, release: 20_000, "BLEEPSTORE_TEST_INDEX_OBJECTS");

@@ -10,6 +10,7 @@ using BleepStore.Storage.Pool.Status;
 namespace BleepStore.Tests.Storage.Pool;
 
 /// <summary>Runs the real placement, rebalancing and repair planning for 64 nodes of 12 mixed disks that only count bytes.</summary>
+[Part(Parts.Slow)]
 public sealed class LargePoolTests
 {
     private const int DisksPerNode = 12;
@@ -25,7 +26,6 @@ public sealed class LargePoolTests
     private readonly Random _random = new(44);
 
     [Theory]
-    [Slow]
     [InlineData("8+3", 0, 3)]
     [InlineData("4+2", 4, 1)]
     public void Placement_rebalancing_and_rebuild_stay_even_with_64_nodes(string codeName, int zones, int survivedNodes)

@@ -79,6 +79,25 @@ public sealed class ParallelScrubTests : PoolTest
     }
 
     [Fact]
+    public async Task A_blob_whose_disks_are_offline_does_not_halt_the_scrub_of_the_others()
+    {
+        await StartAsync("....", "1+1");
+        await PutAsync("first");
+        await FillAsync(10, large: Small);
+        var (one, _) = await ShardAsync("first", 0);
+        var (other, _) = await ShardAsync("first", 1);
+        SetOnline(one, isOnline: false);
+        SetOnline(other, isOnline: false);
+
+        await ScrubAsync(rate: 0, Cancellation);
+
+        _checkpoints.Count.ShouldBe(11);
+        _run.Findings().ShouldContain(finding => finding.Location.Key == "first");
+        _run.GetTotals().Damaged.ShouldBe(0);
+        _run.HasGaps.ShouldBeTrue();
+    }
+
+    [Fact]
     public async Task A_scrub_names_a_disk_that_was_offline_for_a_while()
     {
         await StartAsync("...", "1+2");
@@ -136,7 +155,7 @@ public sealed class ParallelScrubTests : PoolTest
     }
 
     [Fact]
-    [Slow]
+    [Part(Parts.Slow)]
     public async Task A_rebuild_asks_for_its_turn_and_ends_although_the_clients_stay()
     {
         await StartAsync("...", "2+1");

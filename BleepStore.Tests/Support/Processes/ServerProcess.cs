@@ -207,6 +207,7 @@ internal sealed class ServerProcess : IAsyncDisposable
 
     private (Process Process, string ReadyFile) Spawn()
     {
+        TestSelection.RequireProcessPart();
         if (!File.Exists(_options.Executable))
         {
             throw new FileNotFoundException(

@@ -3,6 +3,7 @@ using System.Net;
 namespace BleepStore.Tests.Support.Processes;
 
 /// <summary>Tests the process harness: starting a server, stopping it with each signal and restarting it on its data.</summary>
+[Part(Parts.Processes)]
 public sealed class ServerProcessTests
 {
     private static CancellationToken CancellationToken => TestContext.Current.CancellationToken;

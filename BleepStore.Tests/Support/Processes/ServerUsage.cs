@@ -32,7 +32,7 @@ internal sealed class ServerUsage
                 .OrderByDescending(entry => entry.Value.Starts)
                 .Select(entry => $"{entry.Key} {entry.Value.Starts}");
             throw new InvalidOperationException(
-                $"The default run may start at most {Budget} servers. Use TestServer, or remove [Smoke] from a test. Starts: {string.Join(", ", users)}."
+                $"The default run may start at most {Budget} servers. Use TestServer, or move a test out of the smoke part. Starts: {string.Join(", ", users)}."
             );
         }
     }

@@ -9,8 +9,12 @@ namespace BleepStore.Tests.Support.Processes;
 /// </summary>
 internal static class TestPorts
 {
+    // The cluster part runs beside other parts, so it has its own ports.
+    private static readonly int Lowest =
+        TestSelection.RunningPart == TestSelection.NameOf(Parts.Cluster) ? 10_100 : 21_000;
+
     // Concurrent test runs usually start in different ranges.
-    private static int _next = 21_000 + (Environment.ProcessId % 20 * 500);
+    private static int _next = Lowest + (Environment.ProcessId % 16 * 500);
 
     /// <summary>Returns the first of <paramref name="count"/> consecutive free ports. No port is returned twice.</summary>
     public static int Allocate(int count = 1)

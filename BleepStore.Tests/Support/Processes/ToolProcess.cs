@@ -64,6 +64,7 @@ internal static class ToolProcess
     /// <summary>Runs the command to completion. On timeout, kills it with its children and fails.</summary>
     public static async Task<ToolResult> RunAsync(ToolCommand command, CancellationToken cancellationToken)
     {
+        TestSelection.RequireProcessPart();
         var start = new ProcessStartInfo(command.FileName, command.Arguments)
         {
             WorkingDirectory = command.WorkingDirectory ?? "",

@@ -5,7 +5,6 @@ using BleepStore.Tests.Support.Processes;
 using BleepStore.Tests.Support.Progress;
 using Xunit.Runner.Common;
 using Xunit.Sdk;
-using Xunit.v3;
 
 [assembly: RegisterRunnerReporter(typeof(AreaReporter))]
 
@@ -35,17 +34,18 @@ public sealed class AreaReporter : IRunnerReporter
     private static Dictionary<string, int> CountClasses() =>
         typeof(AreaReporter)
             .Assembly.GetTypes()
-            .Where(type =>
-                !type.IsAbstract
-                && type.GetMethods().Any(method => method.GetCustomAttributes().OfType<IFactAttribute>().Any())
-            )
+            .Where(type => !type.IsAbstract && type.GetMethods().Any(method => IsSelected(type, method)))
             .GroupBy(type => AreaProgress.AreaOf(type.Namespace), StringComparer.Ordinal)
             .ToDictionary(area => area.Key, area => area.Count(), StringComparer.Ordinal);
+
+    private static bool IsSelected(Type type, MethodInfo method) =>
+        method.IsDefined(typeof(FactAttribute))
+        && (TestSelection.RunningPart is not { } part || TestSelection.IsIn(part, type, method));
 
     private sealed class Handler : DefaultRunnerReporterMessageHandler
     {
         private const int MaxListedFailures = 20;
-        private const int MaxListedClasses = 20;
+        private const int MaxListedClasses = 10;
         private const int MaxMessageLength = 400;
 
         private static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);

@@ -50,6 +50,7 @@ public sealed class ImportedStateTests(TestServerFixture fixture) : IClassFixtur
     public void Dispose() => _directory.Dispose();
 
     [Theory]
+    [Part(Parts.Services)]
     [InlineData("sqlite", "export", "local")]
     [InlineData("postgres", "export", "sqlite")]
     [InlineData("local", "backup", "sqlite")]

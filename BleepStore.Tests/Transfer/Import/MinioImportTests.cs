@@ -13,6 +13,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Transfer.Import;
 
 /// <summary>Imports a real MinIO server.</summary>
+[Part(Parts.Services)]
 public sealed class MinioImportTests
 {
     private const int Kill = 9;

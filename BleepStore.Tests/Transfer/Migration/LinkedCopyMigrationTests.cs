@@ -4,7 +4,7 @@ using Amazon.S3.Model;
 namespace BleepStore.Tests.Transfer.Migration;
 
 /// <summary>A linked copy with more segments than the target engine can change in one commit.</summary>
-[Slow]
+[Part(Parts.Services)]
 public sealed class LinkedCopyMigrationTests : MigrationTest
 {
     private const string Message = "more than the 14 parts that this metadata engine allows (1): \"bucket/copy\"";

@@ -1,6 +1,7 @@
 namespace BleepStore.Tests.Transfer.Migration;
 
 /// <summary>Imports that are killed or that meet a running server.</summary>
+[Part(Parts.Faults)]
 public sealed class MetaImportKillTests : MigrationTest
 {
     [Theory]

@@ -17,6 +17,7 @@ public sealed class MetaImportRepeatTests : MigrationTest
     }
 
     [Theory]
+    [Part(Parts.Services)]
     [InlineData("sqlite")]
     [InlineData("local")]
     public async Task A_fresh_export_after_a_rehearsal_needs_replace_and_then_matches_the_source(string engine)

@@ -10,6 +10,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Transfer.Migration;
 
 /// <summary>Tests moving metadata to another engine and buckets to another server.</summary>
+[Part(Parts.Processes)]
 public sealed class MoveTests
 {
     private const string Bucket = "moved";
@@ -17,6 +18,7 @@ public sealed class MoveTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
+    [Part(Parts.Services)]
     [InlineData("local")]
     [InlineData("postgres")]
     public async Task A_store_is_unchanged_after_its_metadata_moves_to_another_engine(string engine)

@@ -9,7 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Transfer.Migration;
 
 /// <summary>The settings of a pool that exist only in its metadata, after an engine change, a conversion and a restore.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class PoolMoveTests : MigrationTest
 {
     private static readonly ErasureCode Code = new(1, 2);
@@ -34,6 +34,7 @@ public sealed class PoolMoveTests : MigrationTest
     }
 
     [Fact]
+    [Part(Parts.Cluster)]
     public async Task A_conversion_to_a_cluster_and_back_keeps_the_code_and_a_drain_and_survives_a_dead_disk()
     {
         await using var cluster = new InProcessCluster(count: 1);

@@ -10,7 +10,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Transfer.Moves;
 
 /// <summary>What a store in a new place reports, and what <c>storage claim --all</c> does about it (ADR 66).</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class StoreClaimTests : IAsyncLifetime
 {
     private static readonly string[] Claim = ["storage", "claim", "--all"];

@@ -8,6 +8,7 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.Transfer.Replication;
 
 /// <summary>Runs the configuration and the commands of the failover runbook against two sites.</summary>
+[Part(Parts.Clients)]
 public sealed class FailoverRunbookTests : IAsyncLifetime
 {
     private const string Aws = "/usr/bin/aws";

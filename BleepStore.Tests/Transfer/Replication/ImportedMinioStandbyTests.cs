@@ -7,6 +7,7 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.Transfer.Replication;
 
 /// <summary>Imports a real MinIO, or replicates to one that was the standby of the import's source.</summary>
+[Part(Parts.Services)]
 public sealed class ImportedMinioStandbyTests
 {
     [Fact]

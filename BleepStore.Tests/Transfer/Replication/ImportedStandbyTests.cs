@@ -5,6 +5,7 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.Transfer.Replication;
 
 /// <summary>A store that was imported from BleepStore replicates to that server's standby.</summary>
+[Part(Parts.Slow)]
 public sealed class ImportedStandbyTests : IAsyncLifetime
 {
     private const string Bucket = StandbyTakeover.Bucket;
@@ -32,7 +33,6 @@ public sealed class ImportedStandbyTests : IAsyncLifetime
     }
 
     [Theory]
-    [Slow]
     [InlineData(RemoteTarget.BleepStoreProtocol, RemoteTarget.BleepStoreProtocol)]
     [InlineData(RemoteTarget.BleepStoreProtocol, RemoteTarget.S3Protocol)]
     [InlineData(RemoteTarget.S3Protocol, RemoteTarget.S3Protocol)]
@@ -45,7 +45,6 @@ public sealed class ImportedStandbyTests : IAsyncLifetime
     }
 
     [Fact]
-    [Slow]
     public async Task A_plain_standby_gets_the_newer_versions_that_it_lacks_but_no_older_one_on_top()
     {
         await _takeover.FillAsync();
@@ -64,7 +63,6 @@ public sealed class ImportedStandbyTests : IAsyncLifetime
     }
 
     [Theory]
-    [Slow]
     [InlineData(RemoteTarget.BleepStoreProtocol)]
     [InlineData(RemoteTarget.S3Protocol)]
     public async Task A_null_version_of_the_standby_counts_only_if_it_has_the_same_data(string protocol)
@@ -88,7 +86,6 @@ public sealed class ImportedStandbyTests : IAsyncLifetime
     }
 
     [Fact]
-    [Slow]
     public async Task Removing_the_newest_imported_version_exposes_the_previous_one_on_a_plain_standby()
     {
         await _takeover.FillAsync();

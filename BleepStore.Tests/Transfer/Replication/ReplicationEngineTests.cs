@@ -8,6 +8,7 @@ using static BleepStore.Tests.Transfer.Replication.ReplicationSource;
 namespace BleepStore.Tests.Transfer.Replication;
 
 /// <summary>The worker, the receiver and the status on each metadata engine and in a cluster.</summary>
+[Part(Parts.Services)]
 public sealed class ReplicationEngineTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -26,7 +27,7 @@ public sealed class ReplicationEngineTests
     }
 
     [Theory]
-    [Release]
+    [Part(Parts.Integrations)]
     [InlineData("dynamodb")]
     [InlineData("cosmos")]
     [InlineData("firestore")]
@@ -34,7 +35,7 @@ public sealed class ReplicationEngineTests
         Changes_that_are_queued_before_a_restart_arrive_after_it(engine);
 
     [Fact]
-    [Release]
+    [Part(Parts.LongClusters)]
     public async Task Changes_that_are_queued_in_a_cluster_arrive_after_its_leader_is_lost()
     {
         await using var cluster = new InProcessCluster(count: 3);

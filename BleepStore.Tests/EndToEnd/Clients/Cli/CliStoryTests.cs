@@ -9,6 +9,7 @@ namespace BleepStore.Tests.EndToEnd.Clients.Cli;
 /// Runs each story in Golden/Cli with the real AWS CLI. Every operation has one command that succeeds and one that
 /// is rejected, with the responses and errors that AWS documents.
 /// </summary>
+[Part(Parts.Clients)]
 public sealed class CliStoryTests(CliServer fixture) : IClassFixture<CliServer>
 {
     private const string SmokeArea = "objects";
@@ -47,7 +48,7 @@ public sealed class CliStoryTests(CliServer fixture) : IClassFixture<CliServer>
     }
 
     [Fact]
-    [Smoke]
+    [Part(Parts.Smoke)]
     public Task The_AWS_CLI_sees_what_AWS_documents_for_objects() => The_AWS_CLI_sees_what_AWS_documents(SmokeArea);
 
     [Fact]

@@ -4,6 +4,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Metadata.Simulation.Clusters;
 
 /// <summary>Simulates five-node database clusters. <c>BLEEPSTORE_CLUSTER_SEEDS</c> sets the number of seeds.</summary>
+[Part(Parts.Faults)]
 public sealed class ClusterSimulationTests(ITestOutputHelper output)
 {
     private const int UsualSeeds = 6;
@@ -26,13 +27,13 @@ public sealed class ClusterSimulationTests(ITestOutputHelper output)
             .ShouldBe(lines[^2]);
     }
 
-    // A process simulates on one thread. The other tests keep half of the cores.
+    // A process simulates on one thread.
     [Fact]
-    [Release]
+    [Part(Parts.Simulations)]
     public Task Two_thousand_runs_keep_every_guarantee()
     {
         var seeds = RunLength.Of(2000, release: 2000, "BLEEPSTORE_CLUSTER_SEEDS");
-        var processes = Math.Max(1, Environment.ProcessorCount / 2);
+        var processes = Environment.ProcessorCount;
         return Task.WhenAll(
             Enumerable
                 .Range(1, seeds)

@@ -8,6 +8,7 @@ using static BleepStore.Tests.S3.Authorization.Denials.DenialSite;
 namespace BleepStore.Tests.S3.Authorization.Denials;
 
 /// <summary>Each usual mistake in a real nginx leads to a setting that the manual also names, and that setting fixes it.</summary>
+[Part(Parts.Services)]
 public sealed class NginxMistakeTests
 {
     private const string Pass = "proxy_pass UPSTREAM;";

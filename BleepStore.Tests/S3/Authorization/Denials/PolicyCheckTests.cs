@@ -5,6 +5,7 @@ using static BleepStore.Tests.S3.Authorization.Denials.DenialSite;
 namespace BleepStore.Tests.S3.Authorization.Denials;
 
 /// <summary>The <c>policy</c> commands, and the agreement of <c>policy check</c> with real requests.</summary>
+[LongRun]
 public sealed class PolicyCheckTests(ITestOutputHelper output)
 {
     private static readonly string[] Keys = ["cat", "open/tagged", "open/public", "theirs", "missing"];

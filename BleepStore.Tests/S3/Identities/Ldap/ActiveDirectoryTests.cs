@@ -6,7 +6,7 @@ using static BleepStore.Tests.S3.Identities.Ldap.LdapSite;
 namespace BleepStore.Tests.S3.Identities.Ldap;
 
 /// <summary>Signs in against a real Samba domain controller, which needs root and the loopback ports 389 and 636.</summary>
-[Release]
+[Part(Parts.Integrations)]
 public sealed class ActiveDirectoryTests : IDisposable
 {
     private const string Samba = "/usr/sbin/samba";

@@ -12,6 +12,7 @@ using static BleepStore.Tests.S3.Identities.Ldap.OpenLdapServer;
 namespace BleepStore.Tests.S3.Identities.Ldap;
 
 /// <summary>How IDs, login names and DNs select a directory entry.</summary>
+[Part(Parts.Services)]
 public sealed class DirectoryNameTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

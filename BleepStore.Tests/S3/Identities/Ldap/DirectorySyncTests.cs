@@ -11,6 +11,7 @@ using static BleepStore.Tests.S3.Identities.Ldap.OpenLdapServer;
 namespace BleepStore.Tests.S3.Identities.Ldap;
 
 /// <summary>Access follows the directory account, as seen with a real OpenLDAP server.</summary>
+[Part(Parts.Services)]
 public sealed class DirectorySyncTests
 {
     [Theory]

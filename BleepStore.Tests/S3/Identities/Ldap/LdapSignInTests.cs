@@ -10,10 +10,11 @@ using static BleepStore.Tests.S3.Identities.Ldap.OpenLdapServer;
 namespace BleepStore.Tests.S3.Identities.Ldap;
 
 /// <summary>AssumeRoleWithLDAPIdentity against a real OpenLDAP server.</summary>
+[Part(Parts.Services)]
 public sealed class LdapSignInTests
 {
     [Fact]
-    [Smoke]
+    [Part(Parts.Smoke)]
     public async Task A_user_gets_the_policies_of_its_groups_under_the_name_that_the_directory_has()
     {
         await using var ldap = await OpenLdapServer.StartAsync();

@@ -7,6 +7,7 @@ using static BleepStore.Tests.S3.Identities.Ldap.OpenLdapServer;
 namespace BleepStore.Tests.S3.Identities.Ldap;
 
 /// <summary>What the successful searches prove applies, and a failed search gives nobody more access.</summary>
+[Part(Parts.Services)]
 public sealed class PartialDirectoryTests
 {
     private const string Projects = "ou=projects,dc=example,dc=com";

@@ -10,6 +10,7 @@ namespace BleepStore.Tests.S3.Identities.Ldap;
 public sealed class SelfServiceKeyTests
 {
     [Fact]
+    [Part(Parts.Services)]
     public async Task A_directory_user_needs_the_operators_permission()
     {
         await using var ldap = await OpenLdapServer.StartAsync();
@@ -20,6 +21,7 @@ public sealed class SelfServiceKeyTests
     }
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task A_directory_user_creates_keys_that_expire_only_right_after_signing_in()
     {
         await using var ldap = await OpenLdapServer.StartAsync();

@@ -9,6 +9,7 @@ using static BleepStore.Tests.S3.Identities.Ldap.OpenLdapServer;
 namespace BleepStore.Tests.S3.Identities.Ldap;
 
 /// <summary>Directory users on two servers that share a PostgreSQL database and an OpenLDAP server.</summary>
+[Part(Parts.Services)]
 public sealed class SharedDirectoryTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();

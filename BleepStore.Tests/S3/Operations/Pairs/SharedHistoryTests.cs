@@ -8,6 +8,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.S3.Operations.Pairs;
 
 /// <summary>Runs the history checker against three server processes on PostgreSQL.</summary>
+[Part(Parts.Services)]
 public sealed class SharedHistoryTests(ITestOutputHelper output)
 {
     private const int RequestsPerStep = 60;

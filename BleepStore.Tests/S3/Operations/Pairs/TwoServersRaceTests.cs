@@ -10,6 +10,7 @@ using BleepStore.Configuration.Sources;
 namespace BleepStore.Tests.S3.Operations.Pairs;
 
 /// <summary>Concurrent requests to two servers of one store behave as if they were sent to one server.</summary>
+[Part(Parts.Services)]
 public sealed class TwoServersRaceTests(TwoServers servers) : IClassFixture<TwoServers>
 {
     private const int Rounds = 40;

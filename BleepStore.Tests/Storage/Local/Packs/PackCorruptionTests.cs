@@ -7,7 +7,7 @@ using BleepStore.Storage.Local.Packs;
 namespace BleepStore.Tests.Storage.Local.Packs;
 
 /// <summary>After any pack corruption, a reader gets either an error or the original data, and other blobs stay visible.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class PackCorruptionTests
 {
     private static readonly PackOptions Options = new() { UpkeepInterval = null };

@@ -124,6 +124,7 @@ public sealed class PackFaultTests
     }
 
     [Theory]
+    [Part(Parts.Processes)]
     [InlineData(false)]
     [InlineData(true)]
     public async Task The_space_of_a_deleted_blob_is_released_if_the_file_system_supports_it(bool cannotPunch)
@@ -152,6 +153,7 @@ public sealed class PackFaultTests
     }
 
     [Fact]
+    [Part(Parts.Processes)]
     public async Task A_full_disk_is_emptied_by_deletes_and_takes_blobs_again()
     {
         using var disk = SmallFileSystem.Mount(sizeMiB: 24);

@@ -6,7 +6,7 @@ using BleepStore.Storage.Local.Packs;
 namespace BleepStore.Tests.Storage.Local.Packs;
 
 /// <summary>Runs random operations on packs and compares the result with a dictionary. <c>BLEEPSTORE_SEED</c> repeats a run.</summary>
-[Slow]
+[Part(Parts.Slow)]
 public sealed class PackModelTests(ITestOutputHelper output)
 {
     private static readonly int[] Sizes = [0, 1, 400, 3000, 5000, 20_000, 65_536, 70_000, 90_000];

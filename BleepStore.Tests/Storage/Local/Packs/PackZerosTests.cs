@@ -56,7 +56,7 @@ public sealed class PackZerosTests : IAsyncDisposable
     }
 
     [Theory]
-    [Slow]
+    [Part(Parts.Slow)]
     [InlineData(Series - 1)]
     [InlineData(Series + 1)]
     public async Task A_power_loss_during_an_append_loses_no_acknowledged_blob(int acknowledged)

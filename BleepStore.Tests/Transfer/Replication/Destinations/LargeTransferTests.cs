@@ -9,6 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Transfer.Replication.Destinations;
 
 /// <summary>A failure repeats one part of a large version, not all of it.</summary>
+[Part(Parts.Slow)]
 public sealed class LargeTransferTests(SitesFixture sites, ITestOutputHelper output)
     : IClassFixture<SitesFixture>,
         IAsyncDisposable
@@ -23,21 +24,19 @@ public sealed class LargeTransferTests(SitesFixture sites, ITestOutputHelper out
     public ValueTask DisposeAsync() => _proxy.DisposeAsync();
 
     [Theory]
-    [Slow]
     [InlineData(RemoteTarget.S3Protocol)]
     [InlineData(RemoteTarget.BleepStoreProtocol)]
     public Task A_version_arrives_although_every_eighth_request_fails(string protocol) =>
         SendOverFailingLinkAsync(protocol, 8 * PartBytes, Shrink);
 
     [Theory]
-    [Release]
+    [Part(Parts.Integrations)]
     [InlineData(RemoteTarget.S3Protocol)]
     [InlineData(RemoteTarget.BleepStoreProtocol)]
     public Task A_gibibyte_arrives_although_every_eighth_request_fails(string protocol) =>
         SendOverFailingLinkAsync(protocol, 1 << 30, job => job);
 
     [Theory]
-    [Slow]
     [InlineData(RemoteTarget.S3Protocol)]
     [InlineData(RemoteTarget.BleepStoreProtocol)]
     public async Task Another_sender_resumes_an_interrupted_transfer(string protocol)
@@ -66,7 +65,6 @@ public sealed class LargeTransferTests(SitesFixture sites, ITestOutputHelper out
     }
 
     [Fact]
-    [Slow]
     public async Task The_upload_of_a_deleted_version_is_aborted_and_never_resumed_for_another()
     {
         var link = await LinkAsync(RemoteTarget.S3Protocol);

@@ -17,6 +17,7 @@ public sealed class PlainS3DestinationTests(SitesFixture sites) : IClassFixture<
         await ReplicateEverythingAsync(await sites.LinkAsync(isLocked: true, AsPlain));
 
     [Fact]
+    [Part(Parts.Services)]
     public async Task MinIO_gets_versions_markers_tags_and_locks()
     {
         await using var minio = await MinioServer.StartAsync();

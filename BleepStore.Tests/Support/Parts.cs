@@ -1,0 +1,28 @@
+namespace BleepStore.Tests.Support;
+
+/// <summary>The parts of the test suite. <c>parts.txt</c> says when and how each one runs, and docs/internals/testing.md what it holds.</summary>
+internal enum Parts
+{
+    Core,
+    Slow,
+    Processes,
+    Services,
+    Clients,
+    Cluster,
+    Faults,
+    Smoke,
+    Matrix,
+    ClusterMatrix,
+    Integrations,
+    Packages,
+    Arm64,
+    Upgrades,
+    KubernetesRollout,
+    KubernetesFailure,
+    KubernetesStorage,
+    Simulations,
+    LongFaults,
+    LongClusterFaults,
+    LongClusters,
+    Fresh,
+}
