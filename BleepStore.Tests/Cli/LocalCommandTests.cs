@@ -32,6 +32,7 @@ public sealed class LocalCommandTests : IDisposable
     public void Dispose() => _home.Dispose();
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Commands_reach_the_server_whatever_happens_to_its_configuration()
     {
         var (certificate, key) = SelfSignedCertificate.Create(_home.Path, TimeProvider.System);

@@ -27,6 +27,7 @@ public sealed class ReplicaRepairTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _nodes.DisposeAsync();
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_blob_is_read_and_repaired_when_each_frame_is_intact_in_only_one_replica()
     {
         await StartAsync();
@@ -44,6 +45,7 @@ public sealed class ReplicaRepairTests : IAsyncDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_frame_that_is_corrupt_on_every_node_fails_the_read_and_no_replica_is_deleted()
     {
         await StartAsync();
@@ -58,6 +60,7 @@ public sealed class ReplicaRepairTests : IAsyncDisposable
     }
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData(1)]
     [InlineData(2)]
     public async Task A_read_continues_when_a_node_stops_in_the_middle_of_it(int disksPerNode)

@@ -63,6 +63,7 @@ public sealed class AdminAuthorizationTests(AdminAuthorizationTests.Fixture fixt
         (await fixture.Client(accessKey).SendAsync(method, Prefix + call)).Status.ShouldBe(status);
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData("ann", "add-service-account", """{"accessKey":"ann-new"}""", 200)]
     [InlineData("ann", "add-service-account", """{"targetUser":"boss"}""", 403)]
     [InlineData("ann-limited", "add-service-account", "{}", 403)]

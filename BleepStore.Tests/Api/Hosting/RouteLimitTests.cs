@@ -41,6 +41,7 @@ public sealed partial class RouteLimitTests
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task No_route_asks_for_a_body_that_exceeds_its_limit()
     {
         await using var server = await StartAsync();

@@ -18,6 +18,7 @@ public sealed class LinkedCopyTests : LinkedCopyTest
     private static readonly byte[] Large = TestBytes.Make(LargeBytes, offset: 7);
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData(1)]
     [InlineData(3)]
     public async Task Renaming_an_object_writes_no_data_and_gives_the_digests_of_a_written_copy(int disks)
@@ -69,6 +70,7 @@ public sealed class LinkedCopyTests : LinkedCopyTest
     }
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData(1)]
     [InlineData(3)]
     public async Task Part_copies_link_the_whole_parts_in_their_ranges_and_write_the_rest(int disks)
@@ -186,6 +188,7 @@ public sealed class LinkedCopyTests : LinkedCopyTest
     }
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData(1)]
     [InlineData(3)]
     public async Task Copies_that_race_with_overwrites_and_garbage_collection_hold_one_whole_version(int disks)

@@ -70,6 +70,7 @@ public sealed class PoolLinkTests : LinkedCopyTest
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_drain_separates_the_copies_and_leaves_both_redundant()
     {
         await StartWithCopyAsync(disks: 4);

@@ -12,6 +12,7 @@ namespace BleepStore.Tests.Faults.Replication;
 public sealed class PromiseModelTests(ITestOutputHelper output)
 {
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData(RemoteTarget.AutoProtocol, true)]
     [InlineData(RemoteTarget.S3Protocol, true)]
     [InlineData(RemoteTarget.S3Protocol, false)]

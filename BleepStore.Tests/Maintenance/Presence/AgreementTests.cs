@@ -235,6 +235,7 @@ public sealed class AgreementTests : StoreTest<ObservedEngine>
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Fewer_than_a_tenth_of_an_idle_leaders_heartbeats_carry_its_jobs()
     {
         await using var leader = await StartAsync("a");

@@ -4,6 +4,7 @@ namespace BleepStore.Tests.Metadata.Partitioned;
 public sealed class PartitionedSimulationTests
 {
     [Fact]
+    [Part(Parts.Slow)]
     public Task Commits_are_atomic_and_reads_are_current_despite_crashes_pauses_and_late_requests() =>
         RunAsync(300, simulation => simulation.RunWithFaults());
 

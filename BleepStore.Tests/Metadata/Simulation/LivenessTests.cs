@@ -83,6 +83,7 @@ public sealed class LivenessTests
         };
 
     [Theory]
+    [Part(Parts.Slow)]
     [MemberData(nameof(Names))]
     public async Task No_client_waits_beyond_the_limit(string name)
     {

@@ -8,6 +8,7 @@ public sealed class RuleRemovalTests
     public static TheoryData<string> Rules => [.. Enum.GetNames<Rule>().Where(name => name != nameof(Rule.None))];
 
     [Theory]
+    [Part(Parts.Slow)]
     [MemberData(nameof(Rules))]
     public async Task The_simulation_fails_without_the_rule(string name)
     {

@@ -9,6 +9,7 @@ public sealed class SimulationTests
     private const int DefaultRuns = 40;
 
     [Fact]
+    [Part(Parts.Slow)]
     [Trait("Length", "long with BLEEPSTORE_LONG=1")]
     public async Task Random_runs_keep_every_guarantee()
     {

@@ -127,6 +127,7 @@ public sealed class RestartOracleTests : IAsyncDisposable
     }
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData("2+1", null)]
     [InlineData("1+1", null)]
     [InlineData("3+2", "storage")]

@@ -57,6 +57,7 @@ public sealed class QuotaTests(MemoryApiHost fixture) : IClassFixture<MemoryApiH
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_declared_length_that_cannot_fit_is_rejected_before_the_body_is_sent()
     {
         var bucket = await CreateAsync(fixture.Host, new BucketQuota(Size, MaxObjects: null));

@@ -60,6 +60,7 @@ public sealed class PoolServerTests : IDisposable
     }
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData("hang")]
     [InlineData("errors")]
     [InlineData("sync")]
@@ -224,6 +225,7 @@ public sealed class PoolServerTests : IDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_pool_is_exported_backed_up_and_restored_to_other_disks()
     {
         await using (var server = await StartAsync("1 2 3"))

@@ -96,6 +96,7 @@ public sealed class RedundancyFloorTests : PoolTest
     }
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData(null)]
     [InlineData("2+1")]
     [InlineData("4+2")]

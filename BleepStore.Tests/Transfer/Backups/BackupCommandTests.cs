@@ -29,6 +29,7 @@ public sealed class BackupCommandTests : IDisposable
     public void Dispose() => _bed.Dispose();
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_backup_of_a_running_store_restores_all_object_types_versions_users_and_open_uploads()
     {
         List<string> expected;

@@ -24,6 +24,7 @@ public sealed class BucketImportTests(ImportFixture fixture) : IClassFixture<Imp
     private AmazonS3Client Target => fixture.Target.Client;
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Every_version_and_setting_is_preserved()
     {
         await SampleBuckets.FillAsync(Source, "alias/aws/s3");

@@ -69,6 +69,7 @@ public sealed class OidcDiscoveryClientTests
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public void A_CA_thumbprint_trusts_only_certificates_that_the_CA_signed()
     {
         using var authority = Authority();

@@ -18,6 +18,7 @@ public sealed class PipelinedMd5Tests
         : [1];
 
     [Theory]
+    [Part(Parts.Slow)]
     [MemberData(nameof(Widths))]
     public async Task Concurrent_bodies_in_pieces_of_any_length_hash_correctly_however_few_chunks_are_free(int lanes)
     {
