@@ -127,6 +127,7 @@ public sealed class CommandOptionTests(TestServerFixture fixture) : IClassFixtur
     [Fact]
     public async Task Commands_that_call_a_server_reject_the_data_directory_of_another_store()
     {
+        TestLinks.RequireSymbolicLinks();
         await using var server = await TestServer.StartAsync(options => options.IsDurable = true);
         using var other = new TemporaryDirectory();
         string[][] commands =

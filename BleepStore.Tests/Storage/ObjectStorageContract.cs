@@ -336,7 +336,7 @@ public abstract class ObjectStorageContract : IAsyncLifetime
         for (var rename = 0; rename < 2; rename++)
         {
             var link = await Storage.TryLinkAsync(blob, _ids.NextLink(blob.Id), Token);
-            link.HasValue.ShouldBe(Storage.CanLink(blob));
+            link.HasValue.ShouldBe(Storage.CanLink(blob) && OperatingSystem.IsLinux());
             if (link is { } renamed)
             {
                 await Storage.DeleteAsync(blob, Token);

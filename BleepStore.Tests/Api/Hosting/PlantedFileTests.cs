@@ -35,10 +35,7 @@ public sealed class PlantedFileTests : IDisposable
     [InlineData("metadata.db-shm")]
     public async Task Startup_does_not_write_through_a_planted_symbolic_link(string name)
     {
-        Assert.SkipWhen(
-            OperatingSystem.IsWindows(),
-            "Creating symbolic links requires elevated privileges on Windows."
-        );
+        TestLinks.RequireSymbolicLinks();
         await File.WriteAllTextAsync(Victim, Precious, Token);
         var link = Path.Combine(Data, name);
         Directory.CreateDirectory(Path.GetDirectoryName(link)!);
@@ -57,10 +54,7 @@ public sealed class PlantedFileTests : IDisposable
     [InlineData("metadata.db-shm")]
     public async Task A_dangling_symbolic_link_creates_no_file_elsewhere(string name)
     {
-        Assert.SkipWhen(
-            OperatingSystem.IsWindows(),
-            "Creating symbolic links requires elevated privileges on Windows."
-        );
+        TestLinks.RequireSymbolicLinks();
         var link = Path.Combine(Data, name);
         Directory.CreateDirectory(Path.GetDirectoryName(link)!);
         File.CreateSymbolicLink(link, Victim);

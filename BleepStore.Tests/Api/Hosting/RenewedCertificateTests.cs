@@ -27,6 +27,7 @@ public sealed class RenewedCertificateTests : IDisposable
     [InlineData("link")]
     public async Task Renewal_applies_to_new_connections_keeps_downloads_running_and_ignores_an_invalid_pair(string way)
     {
+        TestLinks.RequireSymbolicLinks();
         var (first, second) = (Create("1"), Create("2"));
         var live = Path.Combine(_directory, "live");
         Directory.CreateSymbolicLink(live, "1");

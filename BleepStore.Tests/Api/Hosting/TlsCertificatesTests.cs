@@ -28,6 +28,7 @@ public sealed class TlsCertificatesTests : IDisposable
     [Fact]
     public void A_symlinked_pair_is_reloaded_when_the_link_changes()
     {
+        TestLinks.RequireSymbolicLinks();
         var (first, second, live) = (
             Path.Combine(_directory, "1"),
             Path.Combine(_directory, "2"),

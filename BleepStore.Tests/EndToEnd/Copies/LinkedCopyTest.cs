@@ -48,6 +48,7 @@ public abstract class LinkedCopyTest : IAsyncDisposable
     /// <summary>Starts a server with a bucket. Several disks are named 1, 2 and so on, and use the code 2+1.</summary>
     protected async Task StartAsync(int disks)
     {
+        TestLinks.RequireHardLinks();
         _server = await TestServer.StartAsync(options =>
         {
             options.DataDirectory = PathOf("data");

@@ -16,6 +16,7 @@ public sealed class TieredLinkTests
     [Fact]
     public async Task Only_primary_storage_links_and_a_transition_of_one_copy_spares_the_others()
     {
+        TestLinks.RequireHardLinks();
         var tier = new TestTier("warm", "STANDARD_IA");
         await tier.SetDownAsync(false);
         await using var host = await S3TestHost.StartAsync(TestEngines.Durable, services =>

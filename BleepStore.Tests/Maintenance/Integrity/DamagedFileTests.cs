@@ -118,6 +118,7 @@ public sealed class DamagedFileTests : IDisposable
     [Fact]
     public async Task A_table_that_cannot_be_opened_stops_no_check()
     {
+        TestLinks.RequireSymbolicLinks();
         await _bed.ServeAsync(client => IntegrityFixture.PutAsync(client, "a", length: 70_000));
         var table = Directory.GetFiles(Path.Combine(_bed.Objects, "packs"), "*.idx").ShouldHaveSingleItem();
         File.Delete(table);

@@ -129,6 +129,7 @@ public sealed class OperatorMistakeTests : IAsyncLifetime
     [Fact]
     public async Task A_data_directory_can_be_moved_and_replaced_by_a_link()
     {
+        TestLinks.RequireSymbolicLinks();
         _store.Settings["storage.local.root_dir"] = PathOf("disk");
         await StoreOneObjectAsync();
         await using var moved = _store.At(PathOf("moved"));

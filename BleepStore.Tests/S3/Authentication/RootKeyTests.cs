@@ -100,6 +100,7 @@ public sealed class RootKeyTests : IDisposable
     [Fact]
     public void A_symbolic_link_at_the_key_file_path_is_not_followed()
     {
+        TestLinks.RequireSymbolicLinks();
         var target = Path.Combine(_directory.FullName, "victim");
         File.WriteAllText(target, "precious");
         File.CreateSymbolicLink(KeyFile + ".new", target);

@@ -37,6 +37,7 @@ public sealed class DurableFileTests : IDisposable
     [Fact]
     public void A_symbolic_link_at_the_temporary_path_is_not_followed()
     {
+        TestLinks.RequireSymbolicLinks();
         var other = _directory.Join("other");
         File.WriteAllText(other, "kept");
         File.CreateSymbolicLink(FilePath + ".new", other);

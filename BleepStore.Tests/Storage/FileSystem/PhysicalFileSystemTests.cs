@@ -121,10 +121,7 @@ public sealed class PhysicalFileSystemTests : IDisposable
     [Fact]
     public void Entries_are_listed_with_their_kinds()
     {
-        Assert.SkipWhen(
-            OperatingSystem.IsWindows(),
-            "Creating symbolic links requires elevated privileges on Windows."
-        );
+        TestLinks.RequireSymbolicLinks();
         File.WriteAllText(_directory.Join("file"), "12345");
         Directory.CreateDirectory(_directory.Join("directory"));
         File.CreateSymbolicLink(_directory.Join("to-file"), _directory.Join("file"));

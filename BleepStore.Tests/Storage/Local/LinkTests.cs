@@ -13,6 +13,8 @@ public sealed class LinkTests
 
     private readonly BlobIdSource _ids = new(node: 0, boot: 99);
 
+    public LinkTests() => TestLinks.RequireHardLinks();
+
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]

@@ -154,10 +154,7 @@ public sealed class LocalObjectStorageTests : ObjectStorageContract
     [Fact]
     public async Task A_symbolic_link_in_place_of_a_blob_is_rejected()
     {
-        Assert.SkipWhen(
-            OperatingSystem.IsWindows(),
-            "Creating symbolic links requires elevated privileges on Windows."
-        );
+        TestLinks.RequireSymbolicLinks();
         var blob = await Store.WriteAsync(10);
         File.Move(Store.FileOf(blob), Path.Combine(Store.Root, "elsewhere"));
         File.CreateSymbolicLink(Store.FileOf(blob), Path.Combine(Store.Root, "elsewhere"));

@@ -220,10 +220,7 @@ public sealed partial class StorageRootTests : IDisposable
     [InlineData("a7")]
     public void A_symbolic_link_in_the_root_fails_startup(string name)
     {
-        Assert.SkipWhen(
-            OperatingSystem.IsWindows(),
-            "Creating symbolic links requires elevated privileges on Windows."
-        );
+        TestLinks.RequireSymbolicLinks();
         Directory.CreateDirectory(Root);
         Directory.CreateDirectory(_directory.Join("precious"));
         File.WriteAllText(_directory.Join("precious", "file"), "x");

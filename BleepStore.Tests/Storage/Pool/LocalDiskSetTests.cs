@@ -31,7 +31,12 @@ public sealed class LocalDiskSetTests : IAsyncDisposable
             Directory.CreateDirectory(_rig.PathOf(directory));
         }
 
-        Directory.CreateSymbolicLink(_rig.PathOf("link"), _rig.PathOf("a"));
+        if (name.StartsWith("link", StringComparison.Ordinal))
+        {
+            TestLinks.RequireSymbolicLinks();
+            Directory.CreateSymbolicLink(_rig.PathOf("link"), _rig.PathOf("a"));
+        }
+
         await File.WriteAllTextAsync(_rig.PathOf("used/notes.txt"), "mine", Token);
         await File.WriteAllTextAsync(_rig.PathOf("old/metadata.db"), "", Token);
         _rig.FilesOf("private").Intercept = _ => new UnauthorizedAccessException("Permission denied");

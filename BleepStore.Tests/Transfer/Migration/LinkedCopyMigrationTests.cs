@@ -12,6 +12,7 @@ public sealed class LinkedCopyMigrationTests : MigrationTest
     [Fact]
     public async Task A_restore_joins_the_copy_that_does_not_fit_and_an_import_names_it()
     {
+        TestLinks.RequireHardLinks();
         await Source.ServeAsync(async server =>
         {
             var (client, parts) = (server.Client, new List<PartETag>());
