@@ -20,6 +20,10 @@ internal static class Program
         // By default, every web host watches the whole working directory for appsettings.json, which is slow and exhausts inotify instances.
         Environment.SetEnvironmentVariable("DOTNET_hostBuilder__reloadConfigOnChange", "false");
 
+        // test.sh tunes these for the runner. They would slow the startup of its child processes.
+        Environment.SetEnvironmentVariable("DOTNET_TC_CallCountingDelayMs", null);
+        Environment.SetEnvironmentVariable("DOTNET_TC_CallCountThreshold", null);
+
         // In the "auto" mode, AWS clients query the instance metadata service.
         Environment.SetEnvironmentVariable("AWS_DEFAULTS_MODE", null);
 

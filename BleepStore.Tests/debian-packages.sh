@@ -5,10 +5,10 @@
 # Unpacks the packages, without their dependencies, from the host's Debian mirror. Does nothing if DIRECTORY exists, and creates it only on
 # success. apt checks the signatures as usual, but keeps its state in a temporary directory, so this needs no root and changes no host setting.
 unpack_debian_packages() (
-    directory=$1 suite=$2 architecture=$3
+    directory=$1 distribution=$2 architecture=$3
     shift 3
     [[ -d $directory ]] && exit 0
-    echo "Installing $* from Debian $suite"
+    echo "Installing $* from Debian $distribution"
 
     # A mirror's label is known only after apt-get update. Until then, recognize the mirror by its conventional path.
     list=(apt-get indextargets --format "\$(REPO_URI)")
@@ -19,7 +19,7 @@ unpack_debian_packages() (
     trap 'rm -rf "$state" "$unpacked"' EXIT
     chmod 755 "$state" "$unpacked"
     mkdir -p "$state/lists/partial" "$state/empty"
-    echo "deb [arch=$architecture target=Packages signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $suite main" > "$state/sources.list"
+    echo "deb [arch=$architecture target=Packages signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $distribution main" > "$state/sources.list"
     # The host's hooks would refresh or clean the host's caches.
     cat > "$state/apt.conf" << EOF
 #clear APT::Update;

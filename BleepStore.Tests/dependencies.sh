@@ -3,13 +3,18 @@
 #   needs      smoke, full or release: the largest set of tests that will run
 #   opentofu   Not empty if OpenTofuTests will run
 
+# shellcheck source=BleepStore.Tests/debian-packages.sh
+source BleepStore.Tests/debian-packages.sh
+# shellcheck source=BleepStore.Tests/arm64-emulator.sh
+source BleepStore.Tests/arm64-emulator.sh
+
 # Each entry is a command that detects a dependency, and the Debian package that provides it.
 requirements=(
     "test -x /usr/bin/aws|awscli"
     "command -v chromium-headless-shell|chromium-headless-shell"
     "command -v redis-server|redis-server"
     "ls /usr/lib/postgresql/*/bin/postgres|postgresql"
-    "command -v etcd|etcd-server"
+    "test -x /usr/bin/etcd|etcd-server"
     "test -x /usr/sbin/slapd|slapd"
     "command -v ldapmodify|ldap-utils"
     "ls /usr/lib/*/libisal.so.2|libisal2"
@@ -138,6 +143,7 @@ install_conda_packages() {
 
 install_dependencies() {
     install_packages
+    install_fixed_etcd
     if [[ $needs != smoke ]]; then
         install_npm_packages BleepStore.Tests/EndToEnd/Clients/js "the JavaScript clients"
         install_npm_packages BleepStore.Emulators/node "the Azure and Firestore emulators"

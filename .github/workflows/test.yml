@@ -14,14 +14,42 @@ on:
 permissions:
   contents: read
 
+env:
+  RUN: ${{ inputs.release && '--release' || '--full' }}
+
 defaults:
   run:
     shell: bash
 
 jobs:
-  linux:
+  parts:
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 5
+    outputs:
+      hosted: ${{ steps.list.outputs.hosted }}
+      kubernetes: ${{ steps.list.outputs.kubernetes }}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - id: list
+        run: |
+          ./test.sh "$RUN" --list | jq --raw-input --null-input --raw-output '
+            [inputs] | map(select(startswith("kubernetes"))) as $kubernetes
+            | "hosted=\(. - $kubernetes)", "kubernetes=\($kubernetes)"' >> "$GITHUB_OUTPUT"
+      - if: inputs.release && !vars.KUBERNETES_RUNNER
+        run: |
+          echo "::error::The Kubernetes tests need cgroup v1. Set the variable KUBERNETES_RUNNER, as docs/internals/releasing.md describes."
+          exit 1
+
+  linux:
+    needs: parts
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.parts.outputs.hosted) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 75
     # test.sh installs Debian 12 packages. The tests create namespaces, mounts and containers, and need a real file system in /tmp.
     container:
       image: debian:12
@@ -37,6 +65,8 @@ jobs:
           persist-credentials: false
           # The rolling upgrade test builds the previous release from the history.
           fetch-depth: 0
+      - name: Trust the checkout, which belongs to the runner's user
+        run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-dotnet@v5
         with:
           dotnet-version: 10.0.x
@@ -46,15 +76,33 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
-      - if: ${{ !inputs.release }}
-        run: ./test.sh --full
       - if: inputs.release
         uses: actions/download-artifact@v8
         with:
           name: release
           path: dist
-      - if: inputs.release
-        run: BLEEPSTORE_TEST_RELEASE=$PWD/dist ./test.sh --release
+      - run: BLEEPSTORE_TEST_RELEASE=$PWD/dist ./test.sh "$RUN" --part ${{ matrix.part }}
+
+  # GitHub's own runners have only cgroup v2.
+  kubernetes:
+    if: inputs.release
+    needs: parts
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.parts.outputs.kubernetes) }}
+    runs-on: ${{ vars.KUBERNETES_RUNNER }}
+    timeout-minutes: 75
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+          fetch-depth: 0
+      - uses: actions/download-artifact@v8
+        with:
+          name: release
+          path: dist
+      - run: BLEEPSTORE_TEST_RELEASE=$PWD/dist ./test.sh --release --part ${{ matrix.part }}
 
   quick:
     strategy:
@@ -70,5 +118,4 @@ jobs:
       - uses: actions/setup-dotnet@v5
         with:
           dotnet-version: 10.0.x
-      # With CI=true, a test that is skipped because it needs Linux would fail.
-      - run: CI=false ./test.sh --quick
+      - run: dotnet test

@@ -12,7 +12,6 @@ internal enum Parts
     Faults,
     Smoke,
     Matrix,
-    ClusterMatrix,
     Integrations,
     Packages,
     Arm64,

@@ -29,13 +29,7 @@ internal static class TestSelection
 
     /// <summary>These parts run one class at a time, except for the smoke tests, of which only one starts a cluster.</summary>
     public static bool AllowsClusters(Parts part) =>
-        part
-            is Parts.Cluster
-                or Parts.Smoke
-                or Parts.ClusterMatrix
-                or Parts.Upgrades
-                or Parts.LongClusterFaults
-                or Parts.LongClusters;
+        part is Parts.Cluster or Parts.Smoke or Parts.Upgrades or Parts.LongClusterFaults or Parts.LongClusters;
 
     /// <summary>Fails the current test if its part must run with only the SDK.</summary>
     public static void RequireProcessPart() =>

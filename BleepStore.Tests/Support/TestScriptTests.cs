@@ -1,0 +1,118 @@
+using BleepStore.Tests.Support.Processes;
+
+namespace BleepStore.Tests.Support;
+
+/// <summary>Runs <c>test.sh</c> in a small repository, with a runner whose results each test chooses.</summary>
+[Part(Parts.Processes)]
+public sealed class TestScriptTests : IAsyncLifetime
+{
+    private const string Setup = """
+        mkdir -p BleepStore.Tests/bin/Release/net10.0 bin docs
+        cp "$ROOT/test.sh" .
+        cp "$ROOT"/BleepStore.Tests/*.sh BleepStore.Tests
+        printf '%s\n' 'core quick 2x all -' 'upgrades release 1 code previous' 'packages release 1 code current' \
+            'fresh request 1 code -' > BleepStore.Tests/parts.txt
+        echo bin/ > .gitignore
+        ln -s /bin/true bin/dotnet
+        cat > BleepStore.Tests/bin/Release/net10.0/BleepStore.Tests << 'EOF'
+        #!/bin/bash
+        echo "${BLEEPSTORE_TEST_PART:-$1}" >> bin/calls
+        [[ $1 == build-release ]] && mkdir "$2" && touch "$2/SHA256SUMS"
+        [[ $1 == build-* ]] && exit
+        passed=2 failed=0 skipped=0
+        [[ $BLEEPSTORE_TEST_PART == upgrades ]] && eval "$UPGRADES"
+        while [[ $1 != -xml ]]; do shift; done
+        echo "<assembly passed=\"$passed\" failed=\"$failed\" skipped=\"$skipped\">" > "$2"
+        EOF
+        chmod +x BleepStore.Tests/bin/Release/net10.0/BleepStore.Tests
+        git init --quiet
+        git -c user.name=test -c user.email=test@example.com commit --quiet --allow-empty --message Start
+        """;
+
+    private readonly TemporaryDirectory _directory = new();
+
+    private string Checkout => _directory.Join("a checkout");
+
+    private string[] Calls => File.ReadAllLines(Path.Join(Checkout, "bin", "calls"));
+
+    public async ValueTask InitializeAsync()
+    {
+        TestRequirement.Program("git", "Debian's git");
+        Directory.CreateDirectory(Path.Join(Checkout, "bin"));
+        await RunAsync(Setup);
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        _directory.Dispose();
+        return ValueTask.CompletedTask;
+    }
+
+    [Fact]
+    public async Task An_interrupted_release_builds_first_and_resumes_after_its_passed_parts()
+    {
+        await RunAsync("! UPGRADES='kill -TERM 0' setsid --wait ./test.sh --release");
+        Calls.ShouldBe(["build-previous-release", "build-release", "core", "upgrades"]);
+
+        var output = await RunAsync("./test.sh --release");
+
+        Calls.ShouldBe(["build-previous-release", "upgrades", "packages"]);
+        output.ShouldEndWith("has passed on these sources.\n6 passed, 0 failed, 0 skipped\n");
+    }
+
+    [Theory]
+    [InlineData("failed=1", true)]
+    [InlineData("passed=0", true)]
+    [InlineData("exit 134", true)]
+    [InlineData("skipped=1", false)]
+    public async Task A_part_that_did_not_pass_runs_again_and_its_failure_stays_listed(string result, bool isFailure)
+    {
+        await RunAsync($"UPGRADES='{result}' ./test.sh --release", exitCode: 1);
+
+        var output = await RunAsync("./test.sh --release");
+
+        Calls.ShouldBe(["build-previous-release", "upgrades"]);
+        output.Contains("Failure on these sources: upgrades", StringComparison.Ordinal).ShouldBe(isFailure);
+    }
+
+    [Theory]
+    [InlineData("true", "")]
+    [InlineData("echo text > docs/page.md", "core")]
+    [InlineData("echo code > Code.cs", "build-previous-release build-release core upgrades packages")]
+    [InlineData("export BLEEPSTORE_KILLS=1", "build-previous-release core upgrades packages")]
+    public async Task A_change_repeats_the_parts_that_depend_on_it(string change, string calls)
+    {
+        await RunAsync("./test.sh --release");
+
+        await RunAsync($"{change}; ./test.sh --release");
+
+        string.Join(' ', Calls).ShouldBe(calls);
+    }
+
+    [Fact]
+    public async Task A_named_part_runs_alone_and_an_unknown_one_is_rejected()
+    {
+        await RunAsync("./test.sh --part fresh");
+        Calls.ShouldBe(["fresh"]);
+
+        await RunAsync("./test.sh --part frsh", exitCode: 2);
+        Calls.ShouldBeEmpty();
+    }
+
+    private async Task<string> RunAsync(string script, int exitCode = 0)
+    {
+        var command = new ToolCommand("bash", "-ec", $": > bin/calls\n{script}")
+        {
+            WorkingDirectory = Checkout,
+            Environment = new Dictionary<string, string>
+            {
+                ["PATH"] = $"{Checkout}/bin:/usr/bin:/bin",
+                ["ROOT"] = RepositoryPaths.Root,
+                ["BLEEPSTORE_TEST_INSTALL"] = "no",
+            },
+        };
+        var result = await ToolProcess.RunAsync(command, TestContext.Current.CancellationToken);
+        result.ExitCode.ShouldBe(exitCode, result.Describe());
+        return result.StandardOutput;
+    }
+}
