@@ -4,13 +4,13 @@ namespace BleepStore.Events;
 internal static class SinkConventions
 {
     /// <summary>The connection and request timeout.</summary>
-    public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
+    public static TimeSpan RequestTimeout => Deadlines.Scale(TimeSpan.FromSeconds(5));
 
     /// <summary>
     /// How long to wait for a broker to acknowledge an event. After a timeout, the event is sent again, so a slow broker can receive it
     /// twice. This timeout is longer than <see cref="RequestTimeout"/> to make such duplicates rare.
     /// </summary>
-    public static readonly TimeSpan ConfirmationTimeout = TimeSpan.FromSeconds(10);
+    public static TimeSpan ConfirmationTimeout => Deadlines.Scale(TimeSpan.FromSeconds(10));
 
     /// <summary>Converts the event type to a routing key. For example, <c>ObjectCreated:Put</c> becomes <c>ObjectCreated.Put</c>.</summary>
     public static string RouteOf(EventMessage message) => message.Type.Replace(':', '.');

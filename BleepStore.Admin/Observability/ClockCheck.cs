@@ -12,7 +12,7 @@ namespace BleepStore.Admin.Observability;
 internal sealed class ClockCheck(IMetadataStore metadata, TimeProvider time) : IHealthCheck
 {
     // Shorter than the general health check timeout, because exceeding that timeout would mark the server as not ready.
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
+    private static TimeSpan Timeout => Deadlines.Scale(TimeSpan.FromSeconds(1));
 
     public async Task<HealthCheckResult> CheckHealthAsync(
         HealthCheckContext context,

@@ -119,6 +119,15 @@ internal static class ObservabilityServiceCollectionExtensions
                 }
             );
         checks.AddCheck<QueueHealthCheck>("queue", HealthStatus.Degraded, [HealthMonitor.PassiveTag]);
+
+        var timeout = Deadlines.Scale(HealthCheckRunner.DefaultTimeout);
+        services.PostConfigure<HealthCheckServiceOptions>(options =>
+        {
+            foreach (var check in options.Registrations.Where(check => check.Timeout == Timeout.InfiniteTimeSpan))
+            {
+                check.Timeout = timeout;
+            }
+        });
     }
 
     private static void AddMetrics(IServiceCollection services, MetricsAccess access)

@@ -4,6 +4,7 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using BleepStore.Admin.Routes;
+using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
 
@@ -39,7 +40,10 @@ internal static class ServerConnection
     )
     {
         using var handler = CreateHandler(server);
-        using var http = new HttpClient(handler, disposeHandler: false) { Timeout = TimeSpan.FromSeconds(3) };
+        using var http = new HttpClient(handler, disposeHandler: false)
+        {
+            Timeout = Deadlines.Scale(TimeSpan.FromSeconds(3)),
+        };
         if (
             await DescribeAsync(url) is not [var kind, var text, var process]
             || kind == wanted.ToString()

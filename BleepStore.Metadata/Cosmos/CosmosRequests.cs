@@ -10,7 +10,7 @@ namespace BleepStore.Metadata.Cosmos;
 /// </summary>
 internal static class CosmosRequests
 {
-    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+    public static TimeSpan Timeout => Deadlines.Scale(TimeSpan.FromSeconds(5));
 
     public static async Task<T> SendAsync<T>(
         Func<CancellationToken, Task<T>> send,

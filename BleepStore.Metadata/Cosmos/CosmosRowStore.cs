@@ -13,8 +13,6 @@ internal sealed class CosmosRowStore : IRowStore, IReferenceClock
 {
     private const string PartitionedName = "partitioned";
 
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
-
     private readonly CosmosClient _client;
     private readonly CosmosKey? _key;
     private readonly Container _container;
@@ -37,6 +35,8 @@ internal sealed class CosmosRowStore : IRowStore, IReferenceClock
     /// <inheritdoc/>
     public RowLimits Limits { get; } =
         new(RowsPerCommit: 100, BytesPerCommit: 1_000_000, BytesPerRow: 1_000_000, InlineBytes: 0);
+
+    private static TimeSpan StartTimeout => Deadlines.Scale(TimeSpan.FromSeconds(30));
 
     /// <summary>Connects and creates the database and container if needed.</summary>
     /// <exception cref="MetadataUnavailableException">The account or container has unsuitable settings.</exception>

@@ -65,8 +65,8 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
             AuthenticationRegion = options.Region,
             DefaultConfigurationMode = DefaultConfigurationMode.Standard,
             IgnoreConfiguredEndpointUrls = true,
-            Timeout = RequestTimeout,
-            HttpClientFactory = new DynamoHttpClientFactory(RequestTimeout),
+            Timeout = Deadlines.Scale(RequestTimeout),
+            HttpClientFactory = new DynamoHttpClientFactory(Deadlines.Scale(RequestTimeout)),
             MaxErrorRetry = 0,
         };
         if (options.EndpointUrl is null)

@@ -29,8 +29,6 @@ internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
     // The id of the head document, which holds the store's ID and format. No row can have this id, because row ids are longer hashes.
     private const string HeadName = "head";
 
-    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
-
     private readonly GrpcChannel _channel;
     private readonly FirestoreClient _client;
     private readonly Func<CancellationToken, ValueTask<string>>? _tokens;
@@ -84,6 +82,8 @@ internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
     public bool HasSnapshots => true;
 
     private string Documents => $"{_database}/documents";
+
+    private static TimeSpan RequestTimeout => Deadlines.Scale(TimeSpan.FromSeconds(5));
 
     /// <inheritdoc/>
     public ValueTask<string> ReadIdentityAsync(CancellationToken cancellationToken) =>

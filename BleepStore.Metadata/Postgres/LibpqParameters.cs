@@ -7,7 +7,7 @@ namespace BleepStore.Metadata.Postgres;
 /// <summary>Translates libpq connection parameters to Npgsql settings.</summary>
 internal static class LibpqParameters
 {
-    private const int MaxTimeoutSeconds = 1024;
+    public const int MaxTimeoutSeconds = 1024;
     private const string SocketDirectory = "/var/run/postgresql";
 
     // Npgsql requires this capitalization.

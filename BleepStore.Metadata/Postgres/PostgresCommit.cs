@@ -14,7 +14,7 @@ internal static class PostgresCommit
             CASE WHEN current_setting('synchronous_commit') IN ('off', 'local') THEN set_config('synchronous_commit', 'on', true) END
         """;
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+    private static TimeSpan Timeout => Deadlines.Scale(TimeSpan.FromSeconds(5));
 
     /// <summary>Returns the rows of the first statement. Takes ownership of the connection.</summary>
     public static async ValueTask<List<T>> RunAsync<T>(

@@ -91,6 +91,9 @@ internal sealed class PostgresHost : IAsyncDisposable
     {
         var builder = new NpgsqlSlimDataSourceBuilder(endpoint.Settings.ConnectionString);
         builder.ConnectionStringBuilder.CommandTimeout = 0;
+
+        var connectSeconds = builder.ConnectionStringBuilder.Timeout * Deadlines.GetFactor();
+        builder.ConnectionStringBuilder.Timeout = Math.Min(connectSeconds, LibpqParameters.MaxTimeoutSeconds);
         builder.EnableArrays();
         builder.EnableTransportSecurity();
         builder.UseSslClientAuthenticationOptionsCallback(tls =>

@@ -24,11 +24,12 @@ internal sealed class PostgresWatchdog(TimeSpan limit, Func<ValueTask<NpgsqlConn
             AND pid <> pg_backend_pid() AND coalesce(wait_event, '') NOT IN ('ClientRead', 'SyncRep'))
         """;
 
-    private static readonly TimeSpan ProbeDelay = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
-
     private readonly Lock _gate = new();
     private Task<bool> _probe = Task.FromResult(false);
+
+    private static TimeSpan ProbeDelay => Deadlines.Scale(TimeSpan.FromSeconds(2));
+
+    private static TimeSpan ProbeTimeout => Deadlines.Scale(TimeSpan.FromSeconds(3));
 
     /// <summary>Waits for a request while the host responds or is busy. The request has ended when this method does.</summary>
     /// <exception cref="NpgsqlException">The request failed or timed out.</exception>

@@ -1,3 +1,4 @@
+using BleepStore.Common;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.KeyServices;
@@ -9,7 +10,7 @@ namespace BleepStore.S3.KeyServices;
 internal interface IKeyService
 {
     /// <summary>The time limit of one request to the service.</summary>
-    static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
+    static TimeSpan RequestTimeout => Deadlines.Scale(TimeSpan.FromSeconds(10));
 
     /// <summary>Names the service's key for operators, such as <c>Vault key transit/bleepstore</c>.</summary>
     string Name { get; }

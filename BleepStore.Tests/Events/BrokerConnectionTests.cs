@@ -2,6 +2,7 @@ using BleepStore.Events;
 
 namespace BleepStore.Tests.Events;
 
+[RealDeadlines]
 public sealed class BrokerConnectionTests
 {
     [Fact]

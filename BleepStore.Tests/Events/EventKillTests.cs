@@ -13,6 +13,7 @@ namespace BleepStore.Tests.Events;
 /// order. An independent client reads the events. <c>BLEEPSTORE_LONG=1</c> makes 100,000 changes per broker.
 /// </summary>
 [Part(Parts.Faults)]
+[RealDeadlines]
 public sealed class EventKillTests(ITestOutputHelper output)
 {
     private const int Writers = 8;

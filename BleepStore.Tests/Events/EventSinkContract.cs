@@ -100,6 +100,7 @@ public abstract class EventSinkContract(SharedBrokers brokers)
     }
 
     [Fact]
+    [RealDeadlines]
     public async Task A_killed_broker_keeps_confirmed_events_and_the_sink_reconnects()
     {
         var broker = await GetBrokerAsync();
@@ -151,6 +152,7 @@ public abstract class EventSinkContract(SharedBrokers brokers)
     }
 
     [Fact]
+    [RealDeadlines]
     public async Task An_unavailable_broker_is_reported_with_the_cause_and_without_the_password()
     {
         // Bind the port without listening, so that no other process can take it.
@@ -178,6 +180,7 @@ public abstract class EventSinkContract(SharedBrokers brokers)
 
     [Fact]
     [Part(Parts.Integrations)]
+    [RealDeadlines]
     public async Task A_broker_that_never_responds_is_reported_as_unavailable()
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);

@@ -57,6 +57,7 @@ public sealed class KafkaSinkTests(SharedBrokers brokers) : EventSinkContract(br
     [Theory]
     [InlineData(ErrorCode.UnknownTopicOrPart)]
     [InlineData(ErrorCode.TopicAuthorizationFailed)]
+    [RealDeadlines]
     public async Task An_inaccessible_topic_affects_only_its_own_events(ErrorCode error)
     {
         var broker = (KafkaMockCluster)await GetBrokerAsync();
@@ -116,6 +117,7 @@ public sealed class KafkaSinkTests(SharedBrokers brokers) : EventSinkContract(br
 
     // The mock cluster has no controller and creates topics on first use.
     [Fact]
+    [RealDeadlines]
     public async Task Events_arrive_if_only_the_broker_can_create_topics()
     {
         var broker = await GetBrokerAsync();
@@ -134,6 +136,7 @@ public sealed class KafkaSinkTests(SharedBrokers brokers) : EventSinkContract(br
     [InlineData(ErrorCode.TopicAlreadyExists, null, false)]
     [InlineData(ErrorCode.TopicAuthorizationFailed, 2, false)]
     [InlineData(ErrorCode.InvalidReplicationFactor, 2, true)]
+    [RealDeadlines]
     public async Task The_topic_is_created_before_the_first_event(
         ErrorCode result,
         int? replicationFactor,
@@ -167,6 +170,7 @@ public sealed class KafkaSinkTests(SharedBrokers brokers) : EventSinkContract(br
 
     // The mock cluster has no SASL, so this test ends at the identity provider.
     [Fact]
+    [RealDeadlines]
     public async Task OAuth_properties_make_the_client_request_a_token()
     {
         var authorization = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -55,6 +55,7 @@ public sealed class QueueReportingTests : IAsyncDisposable
     }
 
     [Fact]
+    [RealDeadlines]
     public async Task An_unreachable_broker_is_reported_before_the_first_event()
     {
         using var closed = new Socket(SocketType.Stream, ProtocolType.Tcp);

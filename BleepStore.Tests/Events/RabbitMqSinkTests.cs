@@ -46,6 +46,7 @@ public sealed class RabbitMqSinkTests(SharedBrokers brokers) : EventSinkContract
     }
 
     [Fact]
+    [RealDeadlines]
     public async Task A_connection_that_is_reset_during_publishes_counts_as_an_outage()
     {
         var broker = (RabbitMqBroker)await GetBrokerAsync();
@@ -76,6 +77,7 @@ public sealed class RabbitMqSinkTests(SharedBrokers brokers) : EventSinkContract
     }
 
     [Fact]
+    [RealDeadlines]
     public async Task Hosts_that_hang_or_are_down_are_skipped()
     {
         var broker = (RabbitMqBroker)await GetBrokerAsync();

@@ -78,6 +78,7 @@ public sealed class RedisSinkTests(SharedBrokers brokers) : EventSinkContract(br
     }
 
     [Fact]
+    [RealDeadlines]
     public async Task Delivery_can_require_acknowledgment_by_replicas()
     {
         await using var broker = await RedisBroker.StartAsync(Cancelled);

@@ -14,6 +14,7 @@ public sealed class RedisTopologyTests
     [Theory]
     [InlineData("+@all")]
     [InlineData("-@dangerous")]
+    [RealDeadlines]
     public async Task Delivery_follows_an_address_that_moves_to_the_new_primary(string permissions)
     {
         string[] user = ["--user", "ann", "on", ">secret", "~*", "&*", "+@all", permissions];
@@ -46,6 +47,7 @@ public sealed class RedisTopologyTests
     }
 
     [Fact]
+    [RealDeadlines]
     public async Task In_a_cluster_only_the_replicas_of_the_streams_shard_count()
     {
         string[] busPorts = [.. Enumerable.Range(0, 3).Select(_ => $"{TestPorts.Allocate()}")];

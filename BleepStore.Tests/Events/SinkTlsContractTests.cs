@@ -10,6 +10,7 @@ namespace BleepStore.Tests.Events;
 
 /// <summary>Every sink verifies the broker's certificate before it sends any data.</summary>
 [Part(Parts.Slow)]
+[RealDeadlines]
 public sealed class SinkTlsContractTests : IDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);

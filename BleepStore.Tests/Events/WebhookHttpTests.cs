@@ -96,6 +96,7 @@ public sealed class WebhookHttpTests
     }
 
     [Fact]
+    [RealDeadlines]
     public async Task The_timeout_starts_when_a_request_leaves_the_queue()
     {
         var arrivals = Channel.CreateUnbounded<TaskCompletionSource>();

@@ -11,7 +11,6 @@ using Microsoft.Azure.Cosmos;
 namespace BleepStore.Tests.Metadata;
 
 /// <summary>The Cosmos DB engine's handling of substatus codes, throttling and container settings.</summary>
-[Collection(nameof(NonParallel))]
 [Part(Parts.Services)]
 public sealed class CosmosServiceRuleTests
 {

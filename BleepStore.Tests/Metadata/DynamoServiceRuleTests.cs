@@ -5,12 +5,10 @@ using BleepStore.Emulators;
 using BleepStore.Metadata.DynamoDb;
 using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Rows;
-using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Metadata;
 
 /// <summary>The DynamoDB engine under read-committed isolation and partially processed batch reads.</summary>
-[Collection(nameof(NonParallel))]
 public sealed class DynamoServiceRuleTests : IAsyncLifetime
 {
     private static readonly RowKey Lane = RowKeys.Lane(1);

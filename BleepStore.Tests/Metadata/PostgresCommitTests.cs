@@ -2,13 +2,11 @@ using BleepStore.Metadata.Postgres;
 using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Rows;
 using BleepStore.Tests.Metadata.Servers;
-using BleepStore.Tests.Support.Servers;
 using Npgsql;
 
 namespace BleepStore.Tests.Metadata;
 
 /// <summary>Tests commits that overlap with another open transaction.</summary>
-[Collection(nameof(NonParallel))]
 [Part(Parts.Services)]
 public sealed class PostgresCommitTests
 {

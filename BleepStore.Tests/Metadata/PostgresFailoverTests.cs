@@ -8,6 +8,7 @@ namespace BleepStore.Tests.Metadata;
 
 /// <summary>Tests replication and failover with a real streaming standby.</summary>
 [Part(Parts.Services)]
+[RealDeadlines]
 public sealed class PostgresFailoverTests : StoreTest<MemoryEngine>
 {
     private readonly List<string> _fatal = [];

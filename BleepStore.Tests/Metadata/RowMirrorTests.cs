@@ -3,12 +3,10 @@ using BleepStore.Metadata.Postgres;
 using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Rows;
 using BleepStore.Tests.Metadata.Servers;
-using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Metadata;
 
 /// <summary>Tests the row-by-row copy of a stopped store.</summary>
-[Collection(nameof(NonParallel))]
 [Part(Parts.Services)]
 public sealed class RowMirrorTests
 {

@@ -1,12 +1,10 @@
 using System.Text;
 using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Rows;
-using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Metadata;
 
 /// <summary>The behavior that the shared engine requires of every database. The <c>local</c> engine is excluded because it accepts only valid records.</summary>
-[Collection(nameof(NonParallel))]
 public abstract class RowStoreContract<TEngine> : IAsyncLifetime
     where TEngine : IRowEngine, new()
 {

@@ -14,6 +14,7 @@ namespace BleepStore.Tests.Metadata;
 
 /// <summary>Every database request ends when the network goes silent. The engines run concurrently, because each mostly waits for a timeout.</summary>
 [Part(Parts.Services)]
+[RealDeadlines]
 public sealed class SilentDatabaseTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using BleepStore.Common;
 using BleepStore.Events.Delivery;
 using BleepStore.ServiceDefaults;
 
@@ -10,11 +11,11 @@ namespace BleepStore.Admin.Observability.Health;
 /// </summary>
 internal sealed class QueueSummary(TimeProvider time, EventDelivery? delivery = null, DeliverySettings? settings = null)
 {
-    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
-
     private readonly Lock _lock = new();
     private Task<bool>? _test;
     private long _testedAt;
+
+    private static TimeSpan ConnectTimeout => Deadlines.Scale(TimeSpan.FromSeconds(2));
 
     public async Task WriteAsync(Utf8JsonWriter json, CancellationToken cancellationToken)
     {

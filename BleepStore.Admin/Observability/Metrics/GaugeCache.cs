@@ -1,3 +1,5 @@
+using BleepStore.Common;
+
 namespace BleepStore.Admin.Observability.Metrics;
 
 /// <summary>
@@ -18,7 +20,7 @@ internal sealed class GaugeCache<T>(
     where T : class
 {
     private readonly TimeSpan _duration = duration ?? TimeSpan.FromSeconds(1);
-    private readonly TimeSpan _timeout = timeout ?? TimeSpan.FromSeconds(2);
+    private readonly TimeSpan _timeout = Deadlines.Scale(timeout ?? TimeSpan.FromSeconds(2));
     private readonly Lock _lock = new();
     private T? _value;
     private Task _refresh = Task.CompletedTask;

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using BleepStore.Common;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
@@ -9,8 +10,6 @@ namespace BleepStore.Admin.Observability.Metrics;
 /// <summary>Publishes the usage of buckets and accounts, and the quotas of buckets.</summary>
 internal sealed partial class UsageGauges
 {
-    private static readonly TimeSpan CountingTime = TimeSpan.FromSeconds(1);
-
     private readonly IMetadataStore _metadata;
     private readonly StoreScanner _scanner;
     private readonly BucketQuotas _quotas;
@@ -83,6 +82,8 @@ internal sealed partial class UsageGauges
                 description: description
             );
     }
+
+    private static TimeSpan CountingTime => Deadlines.Scale(TimeSpan.FromSeconds(1));
 
     /// <summary>Refreshes values that are more than one second old, waiting at most two seconds.</summary>
     public Task RefreshAsync(CancellationToken cancellationToken) => _cache.RefreshAsync(cancellationToken);

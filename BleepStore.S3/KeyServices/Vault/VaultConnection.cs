@@ -19,8 +19,6 @@ internal sealed class VaultConnection(Uri address, string? vaultNamespace, strin
 
     public string? CaFile => caFile;
 
-    public TimeSpan Timeout { get; init; } = IKeyService.RequestTimeout;
-
     /// <summary>Returns a response that is either a success or Vault's objection to the request itself.</summary>
     /// <param name="body">Null for a GET request.</param>
     /// <exception cref="KeyServiceException">Vault is unavailable.</exception>
@@ -43,7 +41,7 @@ internal sealed class VaultConnection(Uri address, string? vaultNamespace, strin
             };
             handler.SslOptions.CertificateChainPolicy = CreateChainPolicy();
             using var client = new HttpClient(handler, disposeHandler: false);
-            client.Timeout = Timeout;
+            client.Timeout = IKeyService.RequestTimeout;
             client.MaxResponseContentBufferSize = MaxResponseBytes;
             using var request = new HttpRequestMessage(
                 body is null ? HttpMethod.Get : HttpMethod.Post,

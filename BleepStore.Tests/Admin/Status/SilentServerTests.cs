@@ -16,6 +16,7 @@ using Microsoft.Extensions.Options;
 namespace BleepStore.Tests.Admin.Status;
 
 /// <summary>The wait for a silent stateless server does not use up the time for reading the heartbeats.</summary>
+[RealDeadlines]
 public sealed class SilentServerTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -10,6 +10,7 @@ using Microsoft.Extensions.Options;
 namespace BleepStore.Tests.Admin.Status;
 
 /// <summary>A restart is not safe while its check has no verdict.</summary>
+[RealDeadlines]
 public sealed class SlowRestartCheckTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -6,6 +6,7 @@ using BleepStore.Storage.Tiers;
 namespace BleepStore.Tests.Admin.Status;
 
 /// <summary>A slow check of a local tier must not leave its old verdict in the status.</summary>
+[RealDeadlines]
 public sealed class SlowTierTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -7,13 +7,11 @@ using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Lanes;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Metadata.Servers;
-using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Cluster.Log;
 
 /// <summary>Migrates a cluster that stores its rows in etcd, as earlier releases did, to the commit log.</summary>
-[Collection(nameof(NonParallel))]
 [Part(Parts.Services)]
 public sealed class LegacyRowMigrationTests : IAsyncDisposable
 {

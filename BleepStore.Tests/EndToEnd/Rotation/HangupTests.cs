@@ -70,6 +70,7 @@ public sealed class HangupTests
     }
 
     [Fact]
+    [RealDeadlines]
     public async Task A_server_that_waits_for_its_database_survives_the_signal()
     {
         using var database = new TcpListener(IPAddress.Loopback, 0);

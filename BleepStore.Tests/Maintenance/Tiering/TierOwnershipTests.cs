@@ -297,6 +297,7 @@ public sealed class TierOwnershipTests : IAsyncLifetime
 
     [Fact]
     [Part(Parts.Slow)]
+    [RealDeadlines]
     public async Task A_provider_that_never_answers_holds_up_neither_startup_nor_local_deletions()
     {
         await using var provider = await TestServer.StartAsync();

@@ -269,10 +269,7 @@ public sealed class VaultLoginTests : IDisposable
 
     private VaultLogin AppRole(VaultServer vault) =>
         new(
-            new VaultConnection(new Uri(vault.Address), vaultNamespace: null, vault.CaFile)
-            {
-                Timeout = TestTimeout.Limit,
-            },
+            new VaultConnection(new Uri(vault.Address), vaultNamespace: null, vault.CaFile),
             VaultMethod.AppRole,
             "approle",
             "server",

@@ -112,10 +112,7 @@ public sealed class LateAnswerTests
             "bucket",
             "key",
             HeldContent.None,
-            () =>
-                Task.FromResult(
-                    answered.Wait(TimeSpan.FromSeconds(10), Token) ? S3Response.Ok() : S3Response.NoContent()
-                )
+            () => Task.FromResult(answered.Wait(TestTimeout.Limit, Token) ? S3Response.Ok() : S3Response.NoContent())
         );
         answered.Set();
         (await response.Deferred!).Status.ShouldBe(200);

@@ -130,6 +130,7 @@ public sealed class AwsCredentialTests : IAsyncLifetime
     }
 
     [Fact]
+    [RealDeadlines]
     public async Task S3_and_DynamoDB_renew_a_web_identity_and_survive_an_outage()
     {
         await using var dynamo = await DynamoServer.StartAsync();

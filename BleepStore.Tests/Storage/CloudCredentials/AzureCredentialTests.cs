@@ -37,6 +37,7 @@ public sealed class AzureCredentialTests : IAsyncLifetime
 
     [Fact]
     [Part(Parts.Services)]
+    [RealDeadlines]
     public async Task Blob_Storage_and_PostgreSQL_renew_a_managed_identity_and_survive_an_outage()
     {
         await using var postgres = await PostgresServer.StartAsync(isDurable: false, Token);
@@ -89,6 +90,7 @@ public sealed class AzureCredentialTests : IAsyncLifetime
 
     [Fact]
     [Part(Parts.Services)]
+    [RealDeadlines]
     public async Task Blob_Storage_and_Cosmos_DB_renew_a_workload_identity_and_survive_an_outage()
     {
         var cosmos = await SharedServers.GetCosmosAsync();

@@ -23,7 +23,6 @@ using BleepStore.Transfer.Backups.Targets;
 namespace BleepStore.Tests.Storage.CloudCredentials;
 
 /// <summary>Runs every operation of each integration with the permissions in <c>docs/reference/cloud-credentials.md</c>.</summary>
-[Collection(nameof(NonParallel))]
 public sealed class DocumentedPermissionTests
 {
     private const string StoreId = "0123456789abcdef0123456789abcdef";

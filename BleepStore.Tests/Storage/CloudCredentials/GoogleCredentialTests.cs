@@ -75,6 +75,7 @@ public sealed class GoogleCredentialTests : IAsyncLifetime
 
     [Fact]
     [Part(Parts.Services)]
+    [RealDeadlines]
     public async Task Firestore_and_Cloud_Storage_renew_a_workload_identity_and_survive_an_outage()
     {
         await using var google = await GcsServer.StartAsync();

@@ -275,6 +275,7 @@ internal sealed class ServerProcess : IAsyncDisposable
             environment.Remove(name);
         // The process runs for only seconds, so tiered recompilation costs more than it saves.
         environment.TryAdd("DOTNET_TC_CallCounting", "0");
+        environment[Deadlines.Variable] = Deadlines.GetFactor().ToString(CultureInfo.InvariantCulture);
         environment["BLEEPSTORE__SERVER__ADMIN_PORT"] = "off";
         environment["BLEEPSTORE__METADATA__SQLITE__PATH"] = Path.Combine(DataDirectory, "metadata.db");
         environment["BLEEPSTORE__STORAGE__LOCAL__ROOT_DIR"] = Path.Combine(DataDirectory, "objects");

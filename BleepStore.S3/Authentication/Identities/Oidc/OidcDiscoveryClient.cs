@@ -16,7 +16,8 @@ internal sealed class OidcDiscoveryClient(OidcSettings settings)
 {
     private const string Discovery = ".well-known/openid-configuration";
     private const int MaxBytes = 256 * 1024;
-    private static readonly TimeSpan FetchTimeout = TimeSpan.FromSeconds(5);
+
+    private static TimeSpan FetchTimeout => Deadlines.Scale(TimeSpan.FromSeconds(5));
 
     /// <summary>Returns the provider's JWKS document.</summary>
     /// <param name="accountId">The account that registered the provider.</param>
