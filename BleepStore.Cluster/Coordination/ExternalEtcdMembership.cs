@@ -39,7 +39,7 @@ internal sealed class ExternalEtcdMembership : IMembership
         _settings = settings;
         _prefix = etcd.Prefix;
         _fatal = fatal;
-        _etcd = new EtcdFailoverClient(etcd, TimeProvider.System);
+        _etcd = new EtcdFailoverClient(etcd with { NeedsRootRole = true }, TimeProvider.System);
         _key = ByteString.CopyFromUtf8(_prefix + "machines");
     }
 

@@ -24,7 +24,7 @@ internal sealed class EtcdLog : ICommitLog
     /// <summary>Creates the log. The connection opens on first use.</summary>
     public EtcdLog(EtcdOptions options, TimeProvider time)
     {
-        _members = new EtcdFailoverClient(options, time, isMonitored: true);
+        _members = new EtcdFailoverClient(options with { NeedsRootRole = true }, time, isMonitored: true);
         _migration = new LegacyRowMigration(_members, options.Prefix);
         _commit = ByteString.CopyFromUtf8(options.Prefix + "log/commit");
         _head = ByteString.CopyFromUtf8(options.Prefix + "log/head");
@@ -185,7 +185,7 @@ internal sealed class EtcdLog : ICommitLog
                 cancellationToken
             );
         }
-        catch (RowStoreException e) when (e.Fault == RowStoreFault.Rejected)
+        catch (RowStoreException e) when (e.InnerException is RpcException { StatusCode: StatusCode.OutOfRange })
         {
             // Another node has already compacted this revision.
         }

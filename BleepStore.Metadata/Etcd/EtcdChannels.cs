@@ -49,11 +49,11 @@ internal sealed class EtcdChannels
     {
         var handler = new SocketsHttpHandler
         {
-            ConnectTimeout = ConnectTimeout,
+            ConnectTimeout = options.Scale(ConnectTimeout),
             EnableMultipleHttp2Connections = true,
             InitialHttp2StreamWindowSize = 8 << 20,
             KeepAlivePingDelay = KeepAliveInterval,
-            KeepAlivePingTimeout = KeepAliveInterval,
+            KeepAlivePingTimeout = options.Scale(KeepAliveInterval),
         };
         if (options.Tls is { } tls)
         {

@@ -74,7 +74,7 @@ internal sealed class EtcdFailoverClient : IDisposable
         }
         catch (RpcException e)
         {
-            throw FailOver(members, member, EtcdFaults.Translate(e, isCommit));
+            throw FailOver(members, member, Translate(e, isCommit));
         }
     }
 
@@ -172,7 +172,7 @@ internal sealed class EtcdFailoverClient : IDisposable
             }
             catch (RpcException e)
             {
-                throw FailOver(members, member, EtcdFaults.Translate(e, isCommit: false));
+                throw FailOver(members, member, Translate(e, isCommit: false));
             }
 
             yield return call.ResponseStream.Current;
@@ -186,7 +186,7 @@ internal sealed class EtcdFailoverClient : IDisposable
     public async Task<DateTimeOffset?> FindTimeAsync(CancellationToken cancellationToken)
     {
         using var handler = EtcdChannels.CreateHandler(_options);
-        using var http = new HttpClient(handler, disposeHandler: false) { Timeout = EtcdChannels.ConnectTimeout };
+        using var http = new HttpClient(handler, disposeHandler: false) { Timeout = handler.ConnectTimeout };
         var (members, member) = Choose();
         try
         {
@@ -323,7 +323,7 @@ internal sealed class EtcdFailoverClient : IDisposable
         (EtcdMonitor? Monitor, int Index) monitored = default
     )
     {
-        var deadline = _time.GetUtcNow().UtcDateTime + RequestTimeout;
+        var deadline = _time.GetUtcNow().UtcDateTime + _options.Scale(RequestTimeout);
         while (true)
         {
             var headers = await _login.GetHeadersAsync(member, needsLeader, deadline, cancellationToken);
@@ -338,7 +338,7 @@ internal sealed class EtcdFailoverClient : IDisposable
                     throw new RpcException(new Status(StatusCode.Unavailable, reason));
                 }
 
-                return RequireOwnCluster(await call);
+                return RequireOwnCluster(await call, monitored.Monitor);
             }
             catch (RpcException e) when (_login.TryInvalidateToken(e, headers))
             {
@@ -352,7 +352,7 @@ internal sealed class EtcdFailoverClient : IDisposable
         using var handler = EtcdChannels.CreateHandler(_options);
         using var http = new HttpClient(handler, disposeHandler: false)
         {
-            Timeout = RequestTimeout,
+            Timeout = _options.Scale(RequestTimeout),
             MaxResponseContentBufferSize = 4096,
         };
         try
@@ -387,13 +387,13 @@ internal sealed class EtcdFailoverClient : IDisposable
             return await _login.GetHeadersAsync(
                 invoker,
                 needsLeader: true,
-                _time.GetUtcNow().UtcDateTime + RequestTimeout,
+                _time.GetUtcNow().UtcDateTime + _options.Scale(RequestTimeout),
                 cancellationToken
             );
         }
         catch (RpcException e)
         {
-            throw FailOver(members, member, EtcdFaults.Translate(e, isCommit: false));
+            throw FailOver(members, member, Translate(e, isCommit: false));
         }
     }
 
@@ -401,14 +401,7 @@ internal sealed class EtcdFailoverClient : IDisposable
     {
         try
         {
-            var status = await SendAsync(
-                member.CreateCallInvoker(),
-                (invoker, options) =>
-                    new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options),
-                needsLeader: true,
-                CancellationToken.None
-            );
-            return new EtcdProbe(IsReachable: true, status.Leader == 0 ? 0 : status.Header.RaftTerm);
+            return new EtcdProbe(IsReachable: true, await ReadTermAsync(member.CreateCallInvoker()));
         }
         catch (Exception e) when (e is RpcException or ObjectDisposedException)
         {
@@ -416,12 +409,47 @@ internal sealed class EtcdFailoverClient : IDisposable
                 IsReachable: e is RpcException error
                     && (
                         EtcdFaults.IsLeaderless(error.Status)
-                        || EtcdFaults.Translate(error, isCommit: false).Fault != RowStoreFault.Unavailable
+                        || Translate(error, isCommit: false).Fault != RowStoreFault.Unavailable
                     ),
                 Term: 0
             );
         }
     }
+
+    private async Task<ulong> ReadTermAsync(CallInvoker member)
+    {
+        try
+        {
+            var status = await SendAsync(
+                member,
+                (invoker, options) =>
+                    new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options),
+                needsLeader: true,
+                CancellationToken.None
+            );
+            return status.Leader == 0 ? 0 : status.Header.RaftTerm;
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.PermissionDenied)
+        {
+            // Some etcd versions report their status only to the root role. A member also answers a serializable read by itself.
+            var request = new RangeRequest
+            {
+                Key = new EtcdKeys(_options.Prefix).Head,
+                Serializable = true,
+                CountOnly = true,
+            };
+            var range = await SendAsync(
+                member,
+                (invoker, options) => new KV.KVClient(invoker).RangeAsync(request, options),
+                needsLeader: true,
+                CancellationToken.None
+            );
+            return range.Header.RaftTerm;
+        }
+    }
+
+    private RowStoreException Translate(RpcException error, bool isCommit) =>
+        EtcdFaults.Translate(error, isCommit, _options.NeedsRootRole);
 
     private RowStoreException FailOver(EtcdChannels members, int member, RowStoreException fault)
     {
@@ -448,7 +476,7 @@ internal sealed class EtcdFailoverClient : IDisposable
             : fault;
     }
 
-    private T RequireOwnCluster<T>(T response)
+    private T RequireOwnCluster<T>(T response, EtcdMonitor? monitor = null)
     {
         var header = response switch
         {
@@ -470,7 +498,7 @@ internal sealed class EtcdFailoverClient : IDisposable
 
         if (response is RangeResponse or TxnResponse)
         {
-            _members.Monitor?.OnResponse(header?.RaftTerm ?? 0);
+            monitor?.OnResponse(header?.RaftTerm ?? 0);
         }
 
         return response;

@@ -6,12 +6,12 @@ namespace BleepStore.Metadata.Etcd;
 /// <summary>Converts etcd errors to the database-independent <see cref="RowStoreException"/>.</summary>
 internal static class EtcdFaults
 {
-    public static RowStoreException Translate(RpcException error, bool isCommit) =>
+    public static RowStoreException Translate(RpcException error, bool isCommit, bool needsRootRole) =>
         new(
             FaultOf(error.Status, isCommit),
             error.Status.Detail.Length == 0
                 ? $"etcd is not responding ({error.StatusCode})."
-                : $"etcd: {error.Status.Detail} ({error.StatusCode}).{RemedyFor(error.Status)}",
+                : $"etcd: {error.Status.Detail} ({error.StatusCode}).{RemedyFor(error.Status, needsRootRole)}",
             error
         );
 
@@ -19,9 +19,11 @@ internal static class EtcdFaults
     public static bool IsLeaderless(Status status) =>
         status.StatusCode == StatusCode.Unavailable && status.Detail.EndsWith("no leader", StringComparison.Ordinal);
 
-    private static string RemedyFor(Status status) =>
+    private static string RemedyFor(Status status, bool needsRootRole) =>
         status switch
         {
+            { StatusCode: StatusCode.PermissionDenied } when needsRootRole =>
+                " A cluster's etcd user needs the root role. Run 'etcdctl user grant-role USER root'.",
             { StatusCode: StatusCode.PermissionDenied } =>
                 " Grant the etcd user readwrite permission on the store's key prefix.",
             _ when FaultOf(status, isCommit: false) == RowStoreFault.Full =>

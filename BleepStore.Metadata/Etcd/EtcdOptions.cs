@@ -25,6 +25,13 @@ internal sealed record EtcdOptions(
     /// array.
     /// </summary>
     public Func<ImmutableArray<Uri>>? GetEndpoints { get; init; }
+
+    /// <summary>True for a cluster, which reads outside its prefix and compacts etcd's history.</summary>
+    public bool NeedsRootRole { get; init; }
+
+    /// <summary>Applies <see cref="Deadlines"/>, unless the limit decides when to fail over to another member.</summary>
+    public TimeSpan Scale(TimeSpan limit) =>
+        Endpoints.Length == 1 && GetEndpoints is null ? Deadlines.Scale(limit) : limit;
 }
 
 /// <summary>Credentials for etcd authentication.</summary>

@@ -13,8 +13,7 @@ public sealed class DevCommandTests
     [Fact]
     public async Task The_dev_cluster_serves_requests_and_keeps_its_secret_private()
     {
-        if (!File.Exists("/usr/bin/etcd"))
-            TestRequirement.Missing("/usr/bin/etcd was not found. Install the etcd-server package.");
+        TestRequirement.Program("etcd", "the etcd-server");
         using var directory = new TemporaryDirectory();
         var port = TestPorts.Allocate(10);
         await using var cluster = new DaemonProcess(

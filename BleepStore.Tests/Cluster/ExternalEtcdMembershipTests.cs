@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace BleepStore.Tests.Cluster;
 
 /// <summary>Cluster membership stored in an external etcd. The tests use a real etcd.</summary>
-[Part(Parts.Cluster)]
+[Part(Parts.Services)]
 public sealed class ExternalEtcdMembershipTests : IAsyncLifetime
 {
     private static readonly ClusterPeer[] Peers =
@@ -24,6 +24,7 @@ public sealed class ExternalEtcdMembershipTests : IAsyncLifetime
     private readonly List<string> _ended = [];
     private readonly List<ExternalEtcdMembership> _memberships = [];
     private EtcdServer _server = null!;
+    private EtcdUser? _user;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -132,6 +133,29 @@ public sealed class ExternalEtcdMembershipTests : IAsyncLifetime
         (await RefusalAsync(Peers[0], [], etcd: small)).ShouldContain("--max-request-bytes 16777216");
     }
 
+    [Fact]
+    public async Task An_outdated_etcd_causes_a_warning()
+    {
+        await using var old = await EtcdServer.StartOldAsync();
+        await old.ControlAsync("endpoint health");
+
+        var status = await Open(Peers[0], [], old).GetStatusAsync(Peers[0], [], [], Token);
+
+        status.EtcdWarning.ShouldBe(await EtcdServer.RequireOldAsync());
+    }
+
+    [Fact]
+    public async Task A_user_limited_to_the_prefix_is_told_to_get_the_root_role_and_then_joins()
+    {
+        _user = await _server.RestrictAsync("bleepstore-cluster/");
+        (await RefusalAsync(Peers[0], [])).ShouldContain("needs the root role");
+
+        await _server.ControlAsync("--user=root:pw user grant-role store root");
+        var membership = await JoinAsync(Peers[0], []);
+
+        (await membership.FindAsync(Token))!.Value.ShouldHaveSingleItem().Peer.ShouldBe(Peers[0]);
+    }
+
     private async Task<ExternalEtcdMembership> JoinAsync(
         ClusterPeer self,
         ClusterPeer[] configured,
@@ -172,7 +196,7 @@ public sealed class ExternalEtcdMembershipTests : IAsyncLifetime
     {
         var membership = new ExternalEtcdMembership(
             SettingsOf(self, configured),
-            new EtcdOptions([etcd.Endpoint], "bleepstore-cluster/"),
+            new EtcdOptions([etcd.Endpoint], "bleepstore-cluster/", User: _user),
             _ended.Add
         );
         lock (_memberships)

@@ -38,11 +38,7 @@ internal sealed class ThreeNodeCluster : IAsyncDisposable
     }
 
     /// <summary>Skips the test if etcd is not installed.</summary>
-    public static void RequireEtcd()
-    {
-        if (!File.Exists("/usr/bin/etcd"))
-            TestRequirement.Missing("/usr/bin/etcd was not found. Install the etcd-server package.");
-    }
+    public static void RequireEtcd() => TestRequirement.Program("etcd", "the etcd-server");
 
     public string FolderOf(int machine) =>
         Path.Combine(_data.FullName, string.Create(CultureInfo.InvariantCulture, $"n{machine}"));

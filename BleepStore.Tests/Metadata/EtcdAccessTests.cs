@@ -71,6 +71,26 @@ public sealed class EtcdAccessTests
     }
 
     [Fact]
+    [Part(Parts.Services)]
+    public async Task A_denied_compaction_fails_and_names_the_root_role()
+    {
+        await EtcdServer.RequireFixedAsync();
+        await using var server = await EtcdServer.StartWithAsync("--bcrypt-cost=4");
+        var options = new EtcdOptions([server.Endpoint], User: await server.RestrictAsync("bleepstore/"));
+        using var log = new EtcdLog(options, TimeProvider.System);
+        var entry = new NewEntry("head"u8.ToArray(), Epoch: 1, "record"u8.ToArray());
+        var first = (await log.TryStartEpochAsync(0, entry, Token)).ShouldNotBeNull();
+        var second = (await log.TryAppendAsync(first, entry, Token)).ShouldNotBeNull();
+
+        var denial = await Should.ThrowAsync<RowStoreException>(async () => await log.CompactAsync(second, Token));
+        denial.Message.ShouldContain("needs the root role");
+
+        await server.ControlAsync("--user=root:pw user grant-role store root");
+        await log.CompactAsync(second, Token);
+        await Should.ThrowAsync<LogCompactedException>(async () => await log.FindAsync(first, Token));
+    }
+
+    [Fact]
     public void An_invalid_certificate_file_is_named_in_the_error()
     {
         using var directory = new TemporaryDirectory();

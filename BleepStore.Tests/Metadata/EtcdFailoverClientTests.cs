@@ -75,6 +75,35 @@ public sealed class EtcdFailoverClientTests
         (await AskAsync(members)).ShouldBe("added");
     }
 
+    [Fact]
+    public async Task A_user_who_may_not_read_the_status_of_members_returns_to_the_nearest_one()
+    {
+        await using var etcd = await EtcdServer.StartWithAsync("--bcrypt-cost=4");
+        await NameAsync(etcd, "only");
+        await using var near = new SilentProxy(etcd.Endpoint.Port);
+        await using var far = new SilentProxy(etcd.Endpoint.Port);
+        var options = new EtcdOptions([near.Endpoint, far.Endpoint], "w", User: await etcd.RestrictAsync("w"));
+        var time = new FakeTimeProvider(TimeProvider.System.GetUtcNow());
+        using var members = new EtcdFailoverClient(options, time);
+        near.DropEverything();
+        await Should.ThrowAsync<RowStoreException>(() => AskAsync(members));
+        near.Heal();
+        near.Reset();
+
+        var hasReturned = false;
+        near.Responses = bytes =>
+        {
+            hasReturned |= bytes.IndexOf("only"u8) >= 0;
+            return bytes.Length;
+        };
+        await TestTimeout.StepUntilAsync(async () =>
+        {
+            time.Advance(TimeSpan.FromMinutes(1));
+            (await AskAsync(members)).ShouldBe("only");
+            return hasReturned;
+        });
+    }
+
     private static async Task NameAsync(EtcdServer server, string name)
     {
         using var members = new EtcdFailoverClient(new EtcdOptions([server.Endpoint]), TimeProvider.System);

@@ -4,13 +4,11 @@ using BleepStore.Metadata.Etcd;
 using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Rows;
 using BleepStore.Tests.Metadata.Servers;
-using BleepStore.Tests.Support.Servers;
 using Grpc.Core;
 
 namespace BleepStore.Tests.Metadata;
 
 /// <summary>Tests restricted users, a full quota and large ranges on a real etcd.</summary>
-[Collection(nameof(NonParallel))]
 public sealed class EtcdOperationTests
 {
     private static readonly RowKey End = RowKeys.Control();
@@ -31,18 +29,7 @@ public sealed class EtcdOperationTests
             "--bcrypt-cost=4",
             $"--auth-token=jwt,priv-key={keyFile},sign-method=RS256"
         );
-        string[] setup =
-        [
-            "user add root:pw",
-            "user add store:pw",
-            "role add store",
-            "role grant-permission store --prefix=true readwrite bleepstore/",
-            "user grant-role store store",
-            "auth enable",
-        ];
-        foreach (var command in setup)
-            await etcd.ControlAsync(command);
-        var options = new EtcdOptions([etcd.Endpoint], User: new EtcdUser("store", "pw"));
+        var options = new EtcdOptions([etcd.Endpoint], User: await etcd.RestrictAsync("bleepstore/"));
         await using var rows = await OpenAsync(options);
         rows.Limits.RowsPerCommit.ShouldBeGreaterThan(128);
         rows.Limits.BytesPerCommit.ShouldBeLessThan(1_572_864, "--max-request-bytes was not raised");

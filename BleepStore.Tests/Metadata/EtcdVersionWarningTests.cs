@@ -42,7 +42,7 @@ public sealed class EtcdVersionWarningTests
             new string('a', 64),
             TestContext.Current.CancellationToken
         );
-        await using var etcd = await EtcdServer.StartWithAsync();
+        await using var etcd = await EtcdServer.StartOldAsync();
         await using var server = await TestServer.StartAsync(options =>
             options
                 .Set("metadata.engine", "etcd")
@@ -56,9 +56,9 @@ public sealed class EtcdVersionWarningTests
                 .Set("encryption.root_key_file", directory.Join("root.key"))
         );
 
-        var expected = await EtcdServer.FindVersionWarningAsync();
+        var expected = await EtcdServer.RequireOldAsync();
         server
             .Log.Lines.Count(line => line.Contains($"Unsafe etcd version: {expected}", StringComparison.Ordinal))
-            .ShouldBe(expected is null ? 0 : 1);
+            .ShouldBe(1);
     }
 }

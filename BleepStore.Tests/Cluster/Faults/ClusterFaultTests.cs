@@ -13,7 +13,7 @@ public sealed class ClusterFaultTests
 
     private static readonly Dictionary<string, string> Surroundings = new(StringComparer.Ordinal)
     {
-        ["PATH"] = "/usr/sbin:/usr/bin:/sbin:/bin",
+        ["PATH"] = Environment.GetEnvironmentVariable("PATH") + ":/usr/sbin:/sbin",
         ["HOME"] = Path.GetTempPath(),
         ["BLEEPSTORE_TEST_SERVER"] = RepositoryPaths.ServerExecutable,
     };

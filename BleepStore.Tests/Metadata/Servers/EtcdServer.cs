@@ -8,16 +8,19 @@ namespace BleepStore.Tests.Metadata.Servers;
 /// <summary>A real etcd with one member.</summary>
 internal sealed class EtcdServer : IAsyncDisposable
 {
+    /// <summary>Debian 12's etcd 3.4, which the fixed version on the PATH hides.</summary>
+    public const string OldProgram = "/usr/bin/etcd";
+
     private readonly string _directory = Directory.CreateTempSubdirectory("bleepstore-etcd-").FullName;
     private readonly DaemonProcess _process;
 
-    private EtcdServer(string scheme, string[] flags)
+    private EtcdServer(string scheme, string[] flags, string program)
     {
         Endpoint = new UriBuilder(Url(TestPorts.Allocate())) { Scheme = scheme }.Uri;
         var peer = Url(TestPorts.Allocate());
         _process = new DaemonProcess(
             new ToolCommand(
-                "etcd",
+                program,
                 [
                     "--name",
                     "test",
@@ -60,12 +63,36 @@ internal sealed class EtcdServer : IAsyncDisposable
     public static Task<EtcdServer> StartWithAsync(params string[] flags) =>
         StartAsync("http", ["--unsafe-no-fsync", "--heartbeat-interval=10", "--election-timeout=100", .. flags]);
 
+    /// <summary>Starts <see cref="OldProgram"/>.</summary>
+    public static async Task<EtcdServer> StartOldAsync()
+    {
+        await RequireOldAsync();
+        return await StartAsync("http", ["--unsafe-no-fsync", "--max-request-bytes=16777216"], OldProgram);
+    }
+
+    /// <summary>Skips the test unless <see cref="OldProgram"/> can return stale reads. Returns the warning that it must cause.</summary>
+    public static async Task<string> RequireOldAsync()
+    {
+        var warning = File.Exists(OldProgram) ? await FindVersionWarningAsync(OldProgram) : null;
+        if (warning is null)
+            TestRequirement.Missing($"{OldProgram} must be an outdated etcd. Install Debian 12's etcd-server package.");
+        return warning!;
+    }
+
+    /// <summary>Skips the test unless the etcd on the PATH is a recommended version.</summary>
+    public static async Task RequireFixedAsync()
+    {
+        TestRequirement.Program("etcd", "the etcd-server");
+        if (await FindVersionWarningAsync() is not null)
+            TestRequirement.Missing("The etcd on the PATH is outdated. Run ./test.sh, which installs a fixed version.");
+    }
+
     /// <summary>Returns the warning that the installed etcd must cause, or null if it is a fixed version.</summary>
-    public static async Task<string?> FindVersionWarningAsync()
+    public static async Task<string?> FindVersionWarningAsync(string program = "etcd")
     {
         var output = (
             await ToolProcess.RunSuccessfullyAsync(
-                new ToolCommand("etcd", "--version"),
+                new ToolCommand(program, "--version"),
                 TestContext.Current.CancellationToken
             )
         ).StandardOutput;
@@ -75,20 +102,30 @@ internal sealed class EtcdServer : IAsyncDisposable
     /// <summary>Runs etcdctl with space-separated arguments and returns its output.</summary>
     public async Task<string> ControlAsync(string arguments)
     {
-        if (!File.Exists("/usr/bin/etcdctl"))
-            TestRequirement.Missing("/usr/bin/etcdctl was not found. Install the etcd-client package.");
+        TestRequirement.Program("etcdctl", "the etcd-client");
         var command = new ToolCommand(
-            "/usr/bin/etcdctl",
+            "etcdctl",
             ["--endpoints", Text(Endpoint), "--dial-timeout=60s", "--command-timeout=60s", .. arguments.Split(' ')]
         );
         return (await ToolProcess.RunSuccessfullyAsync(command, TestContext.Current.CancellationToken)).StandardOutput;
     }
 
-    private static async Task<EtcdServer> StartAsync(string scheme, string[] flags)
+    /// <summary>Enables authentication, and returns a user who may read and write only the prefix. The password of root is <c>pw</c>.</summary>
+    public async Task<EtcdUser> RestrictAsync(string prefix)
     {
-        if (!File.Exists("/usr/bin/etcd"))
-            TestRequirement.Missing("/usr/bin/etcd was not found. Install the etcd-server package.");
-        var server = new EtcdServer(scheme, flags);
+        await ControlAsync("user add root:pw");
+        await ControlAsync("user add store:pw");
+        await ControlAsync("role add store");
+        await ControlAsync($"role grant-permission store --prefix=true readwrite {prefix}");
+        await ControlAsync("user grant-role store store");
+        await ControlAsync("auth enable");
+        return new EtcdUser("store", "pw");
+    }
+
+    private static async Task<EtcdServer> StartAsync(string scheme, string[] flags, string program = "etcd")
+    {
+        TestRequirement.Program("etcd", "the etcd-server");
+        var server = new EtcdServer(scheme, flags, program);
         await server._process.WaitForPortAsync(server.Endpoint.Port, CancellationToken.None);
         return server;
     }
