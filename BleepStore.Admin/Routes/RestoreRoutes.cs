@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Text.Json.Serialization;
 using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Transfer.Backups;
@@ -21,6 +22,10 @@ internal sealed record RestoreRequest : BackupTargetRequest
     public bool Overwrite { get; init; }
 
     public bool DryRun { get; init; }
+
+    /// <summary>Sent only if set, because release 0.5.0 rejects unknown fields.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Partial { get; init; }
 }
 
 /// <summary><c>/admin/restore</c>: POST starts a bucket restore, GET returns its status, and DELETE cancels it.</summary>
@@ -62,7 +67,8 @@ internal sealed class RestoreRoutes(BucketRestoreJobs jobs, BackupOptions option
                 body.Snapshot,
                 body.ToBucket,
                 body.Overwrite,
-                body.DryRun
+                body.DryRun,
+                body.Partial
             );
             return await jobs.TryStartAsync(target, settings)
                 ? AdminResponse.Accepted(View())

@@ -96,7 +96,7 @@ internal sealed class BackupCommands(CommandBuilder cli)
     };
     private readonly Option<bool> _repair = new("--repair")
     {
-        Description = "Mark corrupt data in the backup, so that the next backup copies that data again",
+        Description = "Fail if the damage cannot be recorded in the target for the next backup to repair",
     };
     private readonly Option<bool> _dryRun = new("--dry-run")
     {
@@ -131,6 +131,14 @@ internal sealed class BackupCommands(CommandBuilder cli)
     private readonly Option<bool> _overwrite = new("--overwrite")
     {
         Description = "Replace objects that have changed since the snapshot",
+    };
+    private readonly Option<bool> _partial = new("--partial")
+    {
+        Description = "If metadata files of the snapshot are damaged, restore the rest and list what is missing",
+    };
+    private readonly Option<bool> _withoutRootKey = new("--without-root-key")
+    {
+        Description = "If the root key is lost, restore everything that it does not encrypt and list the rest",
     };
     private readonly Argument<string[]> _disks = new("DISK")
     {
@@ -242,6 +250,8 @@ internal sealed class BackupCommands(CommandBuilder cli)
             "Restore a whole backup to an empty location, or restore a single bucket or prefix into a running server.",
             [
                 _snapshot,
+                _partial,
+                _withoutRootKey,
                 _bucket,
                 _prefix,
                 _toBucket,
@@ -295,12 +305,23 @@ internal sealed class BackupCommands(CommandBuilder cli)
                 ? throw new ConfigurationException($"{misplaced.Name} requires --bucket.")
                 : await RestoreCommand.RunAsync(
                     arguments,
-                    parsed.GetValue(_snapshot),
+                    new RestoreChoices(
+                        parsed.GetValue(_snapshot),
+                        parsed.GetValue(_partial),
+                        parsed.GetValue(_withoutRootKey)
+                    ),
                     cli.Environment,
                     cli.Output,
                     cli.Errors,
                     cancellationToken
                 );
+        }
+
+        if (parsed.GetValue(_withoutRootKey))
+        {
+            throw new ConfigurationException(
+                $"{_withoutRootKey.Name} applies only to a whole store. A bucket restore always skips what it cannot decrypt."
+            );
         }
 
         var request = new RestoreRequest
@@ -312,6 +333,7 @@ internal sealed class BackupCommands(CommandBuilder cli)
             ToBucket = parsed.GetValue(_toBucket),
             Overwrite = parsed.GetValue(_overwrite),
             DryRun = parsed.GetValue(_dryRun),
+            Partial = parsed.GetValue(_partial),
         };
         using var signals = new StopSignals(cancellationToken);
         return await new RemoteBackup(

@@ -5,30 +5,34 @@ using BleepStore.Configuration.Sections;
 using BleepStore.Configuration.Values;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Maintenance.Ownership;
-using BleepStore.Metadata.Snapshots;
+using BleepStore.Metadata.Records;
 using BleepStore.Provisioning.RootKeys;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Provisioning.Store;
 using BleepStore.Provisioning.Store.Restore;
-using BleepStore.S3.Authentication.Signatures;
-using BleepStore.S3.KeyServices;
+using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Storage.Pool.Layout;
 using BleepStore.Storage.Tiers;
 using BleepStore.Transfer.Backups;
+using BleepStore.Transfer.Backups.Salvage;
 using BleepStore.Transfer.Backups.Targets;
 using BleepStore.Transfer.Moves;
 
 namespace BleepStore.Cli.Backups;
 
+/// <summary>Which snapshot to restore, and which losses the operator accepts.</summary>
+internal sealed record RestoreChoices(string? Snapshot, bool AllowsPartial, bool AllowsLostKey);
+
 /// <summary>Restores an entire backup snapshot into the configured metadata and storage locations, which must be empty.</summary>
 internal static class RestoreCommand
 {
-    private const int RowsToFindPool = 10_000;
+    private const string PartialNotice =
+        "This restore is partial. The store adopts no snapshot and takes over no tier of the original, even after a claim. "
+        + "Keep both, and back up to a new target. See docs/operate/restore.md#after-a-partial-restore.";
 
     public static async Task<int> RunAsync(
         BackupArguments arguments,
-        string? selector,
+        RestoreChoices choices,
         IReadOnlyDictionary<string, string> environment,
         TextWriter output,
         TextWriter errors,
@@ -40,17 +44,25 @@ internal static class RestoreCommand
         await FileOwners.RequireForCommandAsync(options, signals.Stop);
         await using var target = BackupTargets.Open(arguments.Target, arguments.Access);
         var repository = new BackupRepository(target);
-        var manifest = await repository.ReadManifestAsync(
-            await repository.SelectSnapshotAsync(selector, signals.Stop),
+        var findings = new List<Finding>();
+        var survey = await SurveyAsync(repository, choices, findings.Add, errors, signals.Stop);
+        var manifest = survey.Manifest;
+        await WarnOfMissingPoolAsync(survey, options, errors);
+        var key = await RestoreRootKey.FindAsync(
+            repository,
+            survey.Keys,
+            choices.AllowsLostKey,
+            options,
+            environment,
             signals.Stop
         );
-        if (await Timelines.FindWarningAsync(repository, selector, manifest, signals.Stop) is { } warning)
+        SnapshotSalvage? salvage = null;
+        if (survey.Missing.Count > 0 || key is { IsReplacement: true })
         {
-            await errors.WriteLineAsync(warning);
+            key ??= RestoreRootKey.OpenOrGenerate(options, environment);
+            salvage = CreateSalvage(survey, key, options, arguments.Time);
         }
 
-        await WarnOfMissingPoolAsync(repository, manifest, options, errors, signals.Stop);
-        var newKey = await RequireRootKeyAsync(repository, manifest, options, environment, signals.Stop);
         var report = new CheckReport(output, errors, arguments.IsJson);
         report.ShowSnapshot(manifest.Name, target.Name);
         var host = new HostEnvironmentValues { Variables = environment };
@@ -78,6 +90,10 @@ internal static class RestoreCommand
         {
             await OfflineSnapshot.TakeAsync(options, host, errors, signals.Stop);
             await errors.WriteLineAsync(HoldNotice.ForCommand(CopyCause.Restored));
+            if (exitCode == ExitCodes.DamageFound)
+            {
+                await errors.WriteLineAsync(PartialNotice);
+            }
         }
 
         return exitCode;
@@ -86,49 +102,95 @@ internal static class RestoreCommand
 
         async Task RestoreAsync(RestoreTarget destination, CheckRun run, CancellationToken token)
         {
+            findings.ForEach(run.Report);
+            var metadata = destination.Metadata;
             await using (
-                var tiers = await RestoreTiers.OpenAsync(
-                    destination.Metadata,
-                    manifest.TierBytes ?? [],
-                    options,
-                    host,
-                    Warn,
-                    token
-                )
+                var tiers = await RestoreTiers.OpenAsync(metadata, manifest.TierBytes ?? [], options, host, Warn, token)
             )
             {
                 RequireFreeSpace(manifest, destination, tiers.Tiers);
 
                 // Only a tier without rows can get its first owner file.
                 await Task.WhenAll(tiers.Tiers.All.Select(tier => tier.CheckHealthAsync(token).AsTask()));
-                await RestoreCode.ApplyAsync(
-                    destination.Storage,
-                    await repository.ReadPropertiesAsync(manifest, token),
-                    Warn,
-                    token
-                );
-                var restore = new StoreRestore(
-                    repository,
-                    destination.Metadata,
-                    destination.Storage,
-                    tiers.Tiers,
-                    arguments.Time
-                )
+                await RestoreCode.ApplyAsync(destination.Storage, survey.Properties, Warn, token);
+                var restore = new StoreRestore(repository, metadata, destination.Storage, tiers.Tiers, arguments.Time)
                 {
                     ConfiguredTiers = [.. options.Tiers.Select(tier => tier.Definition)],
+                    Salvage = salvage,
                 };
                 await restore.RunAsync(manifest, run, token);
             }
 
-            if (newKey is not null)
+            if (key is { IsNew: true })
             {
-                RootKeyFile.Restore(options.RootKeyPath, newKey);
+                RootKeyFile.Restore(options.RootKeyPath, key.Key);
             }
 
+            await RestoreEffects.ReviewAsync(metadata, options.Lifecycle, arguments.Time, errors, token);
             await destination.FinishAsync();
             isRestored = true;
-            await ShowClusterStepsAsync(options, hasNewKey: newKey is not null, errors);
+            await ShowClusterStepsAsync(options, hasNewKey: key is { IsNew: true }, errors);
         }
+    }
+
+    /// <summary>Selects the snapshot and reads all of its metadata, so that a refusal leaves the destination empty.</summary>
+    private static async Task<SnapshotSurvey> SurveyAsync(
+        BackupRepository repository,
+        RestoreChoices choices,
+        Action<Finding> report,
+        TextWriter errors,
+        CancellationToken cancellationToken
+    )
+    {
+        var selector = choices.Snapshot;
+        if (selector is null)
+        {
+            await TimelineClaims.RequireUndisputedAsync(repository, cancellationToken);
+        }
+
+        var manifests = new ManifestSalvage(repository, choices.AllowsPartial);
+        var name = await manifests.FindRunAsync(selector, cancellationToken)
+            ?? await repository.SelectSnapshotAsync(selector, cancellationToken);
+        var manifest = await manifests.ReadAsync(name, report, cancellationToken);
+        if (await Timelines.FindWarningAsync(repository, selector, manifest, cancellationToken) is { } warning)
+        {
+            await errors.WriteLineAsync(warning);
+        }
+
+        var survey = await SnapshotSurvey.RunAsync(repository, manifest, cancellationToken);
+        return survey.Missing.Count == 0 || choices.AllowsPartial
+            ? survey
+            : throw new BackupCorruptException(survey.Missing.First().File);
+    }
+
+    private static SnapshotSalvage CreateSalvage(
+        SnapshotSurvey survey,
+        RestoreRootKey key,
+        BleepStoreOptions options,
+        TimeProvider time
+    )
+    {
+        // These users need no stored record to sign in, so the restore has nothing to disable.
+        var hasExternalUsers =
+            options.ExternalUsers.Ldap is not null
+            || options.Declaration.Identities.Any(identity => identity.Kind == IdentityKind.OidcProvider);
+        if (survey.MayLackIdentities && hasExternalUsers)
+        {
+            throw new CommandException(
+                ExitCodes.DamageFound,
+                "The snapshot may lack policies that restricted LDAP or OpenID Connect users, so nothing was restored. "
+                    + "Remove auth.ldap and auth.oidc.providers, and restore again. Add them back after you have reviewed the policies."
+            );
+        }
+
+        var auth = options.Auth;
+        var settings = new SalvageSettings(key.Key, auth.AccessKey, auth.SecretKey, options.Server.Region)
+        {
+            IsKeyless = key.IsReplacement,
+            DeclaredKeys = [.. auth.Users.Where(user => user.HasKey).Select(user => user.AccessKey)],
+            KmsKeys = new KmsKeyRing(options.Encryption.KmsKeys),
+        };
+        return new SnapshotSalvage(survey, settings, time.GetUtcNow());
     }
 
     private static async Task ShowClusterStepsAsync(BleepStoreOptions options, bool hasNewKey, TextWriter errors)
@@ -150,119 +212,20 @@ internal static class RestoreCommand
 
     // A restore is also the way to convert a pool to a single directory, so this cannot be an error. A server rejects the old disks.
     private static async Task WarnOfMissingPoolAsync(
-        BackupRepository repository,
-        SnapshotManifest manifest,
+        SnapshotSurvey survey,
         BleepStoreOptions options,
-        TextWriter errors,
-        CancellationToken cancellationToken
+        TextWriter errors
     )
     {
         if (
             options.Storage.Backend == StorageBackend.Local
             && !new DiskLocations(options).NeedsPool
-            && await repository
-                .ReadRowsAsync(manifest.Metadata, cancellationToken)
-                .Take(RowsToFindPool)
-                .AnyAsync(IsInPool, cancellationToken)
+            && survey.HasPoolData
         )
         {
             await errors.WriteLineAsync(
                 "bleepstore: warning: The backup is from a store with several disks, but no disks are listed, "
                     + $"so it is restored to {options.Storage.Location}. To restore a pool, list its empty disks after TARGET or in storage.disks."
-            );
-        }
-
-        static bool IsInPool(SnapshotRow row) => row.Segments.Any(segment => segment.Backend == Placement.BackendName);
-    }
-
-    /// <summary>
-    /// Checks before the restore that the root key is available. The root key decrypts the secrets in the snapshot. Returns the key if it
-    /// must be installed from the backup, and null otherwise.
-    /// </summary>
-    private static async Task<RootKey?> RequireRootKeyAsync(
-        BackupRepository repository,
-        SnapshotManifest manifest,
-        BleepStoreOptions options,
-        IReadOnlyDictionary<string, string> environment,
-        CancellationToken cancellationToken
-    )
-    {
-        var keys = await BackupKeys.ReadAsync(repository, manifest, cancellationToken);
-        if (keys.LocalRootKeyId is not { } needed)
-        {
-            await RequireKeyServiceAsync(keys, options, cancellationToken);
-            return null;
-        }
-
-        var found = "no root key was found";
-        if (
-            !string.IsNullOrEmpty(RootKeyFile.FromEnvironment(options, environment)) || File.Exists(options.RootKeyPath)
-        )
-        {
-            var key = RootKeyFile.Open(options, environment, mayCreate: false);
-
-            // A cluster node can have two root keys: the key that the cluster uses, and a different key in the node's key file. The
-            // snapshot may need either key. At its first startup, the node re-encrypts the secrets with the cluster's key.
-            var fileKey =
-                options.Cluster is { UsesDatabase: false } && File.Exists(options.RootKeyPath)
-                    ? RootKeyFile.Open(options.RootKeyPath, fromEnvironment: null, mayCreate: false)
-                    : null;
-            if (key.Includes(needed) || fileKey?.Includes(needed) == true)
-            {
-                return null;
-            }
-
-            found = $"the configured key is {key.Id}";
-            if (options.Cluster is null || File.Exists(options.RootKeyPath))
-            {
-                throw Missing();
-            }
-        }
-
-        var holder = await repository
-            .ReadManifestsAsync(cancellationToken)
-            .Prepend(manifest)
-            .FirstOrDefaultAsync(
-                snapshot => snapshot.RootKeyId == needed && snapshot.RootKey is not null,
-                cancellationToken
-            );
-        return holder?.RootKey is { } hex ? RootKey.Parse(hex, "the snapshot") : throw Missing();
-
-        CommandException Missing() =>
-            new(
-                ExitCodes.StoreUnavailable,
-                $"The snapshot needs the root key {needed}, but {found}. "
-                    + $"Copy the key file to {options.RootKeyPath} or set {EncryptionOptions.RootKeyVariable}. "
-                    + "To restore to another data directory, pass --data. "
-                    + "Only backups made with --with-root-key include the key. "
-                    + "If the backup is from a cluster that derived its key from cluster.secret, "
-                    + "restore with a cluster configuration that has the original cluster.secret."
-            );
-    }
-
-    private static async Task RequireKeyServiceAsync(
-        BackupKeys keys,
-        BleepStoreOptions options,
-        CancellationToken cancellationToken
-    )
-    {
-        try
-        {
-            if (keys.Protected.Root is not null)
-            {
-                _ = await keys.Protected.OpenRootKeyAsync(
-                    options.Encryption.RootKeyService,
-                    keys.Manifest.StoreId,
-                    cancellationToken
-                );
-            }
-        }
-        catch (KeyServiceException e)
-        {
-            throw new CommandException(
-                ExitCodes.StoreUnavailable,
-                $"Failed to unwrap the snapshot's root key, so nothing was restored. {e.Message}",
-                e
             );
         }
     }

@@ -284,7 +284,7 @@ internal sealed class TierOwnership(
         Watch.Observe(isOwned || token == OwnershipToken.None ? null : token);
         if (token != OwnershipToken.None || acceptsEmpty)
         {
-            return null;
+            return isOwned || acceptsEmpty ? null : await FindPartialRestoreAsync(cancellationToken);
         }
 
         if (await HoldsBlobsAsync(cancellationToken))
@@ -313,6 +313,22 @@ internal sealed class TierOwnership(
         }
 
         return null;
+    }
+
+    // A restore puts no blob in an occupied location, so a tier with blobs of this store is not the original's.
+    private async ValueTask<TierVerdict?> FindPartialRestoreAsync(CancellationToken cancellationToken)
+    {
+        if (
+            !await PartialRestore.IsMarkedAsync(metadata, cancellationToken) || await HoldsBlobsAsync(cancellationToken)
+        )
+        {
+            return null;
+        }
+
+        var problem =
+            $"This store was only partly restored, so it does not take over {tier.Location}, which may hold the missing data. "
+            + $"Give the tier an empty location. To give up that data instead, run '{ClaimCommand} --force'.";
+        return new TierVerdict(problem, IsOwned: false) { IsLeftToOriginal = true };
     }
 
     private string? FindMismatch()

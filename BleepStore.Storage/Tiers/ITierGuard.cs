@@ -13,6 +13,9 @@ internal sealed record TierVerdict(string? Problem, bool IsOwned)
     /// <summary>True if the tier is unusable only because this store may be a clone. A claim ends that.</summary>
     public bool IsHeldBack { get; init; }
 
+    /// <summary>True if the location stays with the original even after a claim, because this store was only partly restored.</summary>
+    public bool IsLeftToOriginal { get; init; }
+
     /// <summary>True if the latest renewal of the ownership token has not reached the tier. See <see cref="DeletionAllowance"/>.</summary>
     public bool IsUnrenewed { get; init; }
 

@@ -54,6 +54,9 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
     /// <inheritdoc cref="TierVerdict.IsHeldBack"/>
     public bool IsHeldBack => _verdict.IsHeldBack;
 
+    /// <inheritdoc cref="TierVerdict.IsLeftToOriginal"/>
+    public bool IsLeftToOriginal => _verdict.IsLeftToOriginal;
+
     /// <summary>True while another server of the store lacks the tier, such as during the rolling restart that adds it.</summary>
     public bool IsMissingOnPeer => _verdict.IsMissingOnPeer;
 

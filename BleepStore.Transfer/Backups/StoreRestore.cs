@@ -5,11 +5,13 @@ using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Snapshots;
 using BleepStore.Storage;
 using BleepStore.Storage.Gateways;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Tiers;
 using BleepStore.Transfer.Backups.Buckets;
+using BleepStore.Transfer.Backups.Salvage;
 using BleepStore.Transfer.Migration;
 
 namespace BleepStore.Transfer.Backups;
@@ -38,13 +40,15 @@ internal sealed class StoreRestore(
     /// <summary>All tiers of the restored store, including those that receive no data.</summary>
     public IReadOnlyList<TierDefinition> ConfiguredTiers { get; init; } = [];
 
+    /// <summary>Provides the rows if the snapshot lacks metadata or its root key.</summary>
+    public SnapshotSalvage? Salvage { get; init; }
+
     /// <summary>Restores the snapshot. Everything is durable on return.</summary>
     public async Task RunAsync(SnapshotManifest manifest, CheckRun progress, CancellationToken cancellationToken)
     {
         progress.Begin("metadata");
         using var pending = new BackupBlobSet(keepsIds: true);
         await RestoreRowsAsync(manifest, pending, progress, cancellationToken);
-        await RestorePropertiesAsync(manifest, cancellationToken);
 
         progress.Begin("objects", manifest.Bytes);
         using var catalog = new PackCatalog(repository);
@@ -59,8 +63,7 @@ internal sealed class StoreRestore(
         if (_hasJoinedCopies)
         {
             await Parallel.ForEachAsync(
-                repository
-                    .ReadRowsAsync(manifest.Metadata, cancellationToken)
+                ReadRowsAsync(manifest, progress: null, cancellationToken)
                     .Where(row => JoinedCopies.NeedsJoin(row, metadata.MaxSegments)),
                 new ParallelOptions { MaxDegreeOfParallelism = ConcurrentJoins, CancellationToken = cancellationToken },
                 (row, token) =>
@@ -71,14 +74,32 @@ internal sealed class StoreRestore(
         await SaveLocationsAsync(minimum: 1, cancellationToken);
 
         progress.Begin("checking for missing objects");
-        await SnapshotCheck.RunAsync(
-            repository,
-            manifest,
-            blob => !pending.Contains(blob),
-            progress.Report,
+        await foreach (var row in ReadRowsAsync(manifest, progress: null, cancellationToken))
+        {
+            foreach (var lost in SnapshotCheck.FindLost(row, manifest.Format, blob => !pending.Contains(blob)))
+            {
+                var detail = $"the data is missing or corrupt in snapshot {manifest.Name}";
+                progress.Report(
+                    new Finding(FindingKind.BlobMissing, SnapshotCheck.GetLocation(row, _buckets), detail, lost)
+                );
+            }
+        }
+
+        progress.AddLimitation(BypassedFiles.Describe(repository));
+        await RecordOriginAsync(
+            manifest.Name,
+            isPartial: Salvage is not null || progress.GetTotals().Damaged > 0,
             cancellationToken
         );
     }
+
+    private IAsyncEnumerable<SnapshotRow> ReadRowsAsync(
+        SnapshotManifest manifest,
+        CheckRun? progress,
+        CancellationToken cancellationToken
+    ) =>
+        Salvage?.ReadAsync(finding => progress?.Report(finding), cancellationToken)
+        ?? repository.ReadRowsAsync(manifest.Metadata, cancellationToken);
 
     private async Task RestoreRowsAsync(
         SnapshotManifest manifest,
@@ -96,11 +117,13 @@ internal sealed class StoreRestore(
             storage.Name == PoolRows.Backend ? LocalObjectStorage.BackendName : storage.Name
         );
         await redirection.FindClassesAsync(
-            repository.ReadRowsAsync(manifest.Metadata, cancellationToken),
+            ReadRowsAsync(manifest, progress: null, cancellationToken),
             cancellationToken
         );
-        await foreach (var row in repository.ReadRowsAsync(manifest.Metadata, cancellationToken))
+        var properties = SnapshotRow.NoProperties;
+        await foreach (var row in ReadRowsAsync(manifest, progress, cancellationToken))
         {
+            properties = row.Properties;
             if (row.Record is BucketRecord bucket)
             {
                 _buckets[bucket.BucketId] = bucket.Name;
@@ -124,6 +147,12 @@ internal sealed class StoreRestore(
         }
 
         await rows.FlushAsync(cancellationToken);
+
+        // The restored store has other disks than the snapshot's pool.
+        foreach (var (name, value) in properties.Where(property => !CarriedProperties.IsOfPool(property.Key)))
+        {
+            await CarriedProperties.WriteAsync(metadata, name, value, time.GetUtcNow(), cancellationToken);
+        }
     }
 
     private string? FindTier(string storageClass) =>
@@ -134,25 +163,28 @@ internal sealed class StoreRestore(
             )
         )?.Name;
 
-    private async Task RestorePropertiesAsync(SnapshotManifest manifest, CancellationToken cancellationToken)
+    private async Task RecordOriginAsync(string snapshot, bool isPartial, CancellationToken cancellationToken)
     {
-        // The restored store has other disks than the snapshot's pool.
-        var properties = await repository.ReadPropertiesAsync(manifest, cancellationToken);
-        foreach (var (name, value) in properties.Where(property => !CarriedProperties.IsOfPool(property.Key)))
-        {
-            await CarriedProperties.WriteAsync(metadata, name, value, time.GetUtcNow(), cancellationToken);
-        }
+        var now = time.GetUtcNow();
 
+        // After an export, the origin is derived from this mark, so that of a partial restore must match no snapshot.
+        var mark = isPartial ? $"part of {snapshot}" : snapshot;
         await CarriedProperties.WriteAsync(
             metadata,
             ReplicationProgress.RestoredProperty,
-            manifest.Name,
-            time.GetUtcNow(),
+            mark,
+            now,
             cancellationToken
         );
-        await new CopyOrigin(CopyCause.Restored, [manifest.Name]).SaveAsync(
+        if (isPartial)
+        {
+            await CarriedProperties.WriteAsync(metadata, PartialRestore.Property, snapshot, now, cancellationToken);
+        }
+
+        // Retention removes adopted snapshots, which may hold what a partial restore lacks.
+        await new CopyOrigin(CopyCause.Restored, isPartial ? [] : [snapshot]).SaveAsync(
             metadata,
-            time.GetUtcNow(),
+            now,
             cancellationToken
         );
     }

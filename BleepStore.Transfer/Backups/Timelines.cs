@@ -30,6 +30,9 @@ internal static class Timelines
     )
     {
         var boot = await HighestBootAsync(metadata, cancellationToken);
+
+        // Snapshots of format 1 have no source that would tell a partly restored store from its original.
+        var isPartial = await PartialRestore.IsMarkedAsync(metadata, cancellationToken);
         var seen = new HashSet<string>();
         SnapshotManifest? parent = null;
         await foreach (var head in repository.ReadManifestsAsync(cancellationToken))
@@ -38,6 +41,7 @@ internal static class Timelines
                 head.StoreId != metadata.StoreId
                 || !seen.Add(head.Timeline)
                 || head.HighestBoot > boot
+                || (isPartial && head.Source is null)
                 || (
                     head.Source is { } source
                     && (

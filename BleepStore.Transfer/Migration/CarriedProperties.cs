@@ -41,6 +41,7 @@ internal static class CarriedProperties
         (BackupReceipt.Prefix, OnSameStorage),
         (ReplicationProgress.RestoredProperty, OnSameStorage),
         (ExpirationHold.Property, OnSameStorage),
+        (PartialRestore.Property, OnSameStorage | StoreMoves.Backup),
         (OwnershipLedger.Property, StoreMoves.Conversion),
         ("tiers/", StoreMoves.Conversion),
     ];

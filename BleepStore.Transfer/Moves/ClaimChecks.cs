@@ -23,7 +23,10 @@ internal sealed class ClaimChecks(
         }
 
         await Task.WhenAll(tiers.All.Select(tier => tier.CheckAsync(cancellationToken)));
-        if (tiers.All.FirstOrDefault(tier => tier is { IsOwned: false, IsHeldBack: false }) is { } unusable)
+        if (
+            tiers.All.FirstOrDefault(tier => tier is { IsOwned: false, IsHeldBack: false, IsLeftToOriginal: false }) is
+            { } unusable
+        )
         {
             return $"Tier {unusable.Name} cannot be claimed. {unusable.Problem}";
         }

@@ -233,12 +233,10 @@ internal sealed class KeyPlanner(DeclarationScope scope, StoredIdentities stored
             return wanted with { CreatedAt = now, WrappedSecret = scope.RootKey.Wrap(bytes, context) };
         }
 
-        var isSameSecret = CryptographicOperations.FixedTimeEquals(
-            scope.RootKey.Unwrap(present.WrappedSecret.Span, context),
-            bytes
-        );
+        var storedSecret = scope.RootKey.Unwrap(present.WrappedSecret.Span, context);
+        var isSameSecret = CryptographicOperations.FixedTimeEquals(storedSecret, bytes);
         if (
-            isSameSecret
+            (isSameSecret || LostSecret.Matches(storedSecret))
             && !wanted.IsStoreRoot
             && present is { Active: false, DisabledBy: not (KeyAuthority.None or KeyAuthority.Configuration) }
         )

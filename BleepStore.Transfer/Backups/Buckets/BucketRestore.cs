@@ -1,11 +1,15 @@
+using System.Collections.Concurrent;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
 using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Rules.Acl;
 using BleepStore.S3.Rules.Tiering;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.Transfer.Backups.Salvage;
 using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Transfer.Backups.Buckets;
@@ -14,13 +18,15 @@ namespace BleepStore.Transfer.Backups.Buckets;
 /// <param name="Snapshot">A snapshot name, name prefix or time. See <see cref="BackupRepository.SelectSnapshotAsync"/>.</param>
 /// <param name="ToBucket">The destination, or null for the original bucket.</param>
 /// <param name="Overwrite">True to replace current objects whose content differs from the snapshot.</param>
+/// <param name="AllowsPartial">True to continue past damaged metadata files.</param>
 internal sealed record BucketRestoreSettings(
     string Bucket,
     string Prefix = "",
     string? Snapshot = null,
     string? ToBucket = null,
     bool Overwrite = false,
-    bool IsDryRun = false
+    bool IsDryRun = false,
+    bool AllowsPartial = false
 );
 
 /// <summary>
@@ -34,6 +40,8 @@ internal sealed class BucketRestore(
     RestoreKeys keys,
     BackupRunner backups,
     StorageClassRules classes,
+    RootAccount root,
+    StoreRegion region,
     TimeProvider time
 )
 {
@@ -53,20 +61,30 @@ internal sealed class BucketRestore(
     {
         progress.Begin("metadata");
         var repository = new BackupRepository(target);
-        var manifest = await repository.ReadManifestAsync(
-            await SelectSnapshotAsync(repository, settings.Snapshot, cancellationToken),
-            cancellationToken
-        );
+        var manifests = new ManifestSalvage(repository, settings.AllowsPartial);
+        var name = await manifests.FindRunAsync(settings.Snapshot, cancellationToken)
+            ?? await SelectSnapshotAsync(repository, settings.Snapshot, cancellationToken);
+        var manifest = await manifests.ReadAsync(name, progress.Report, cancellationToken);
         report.Snapshot = manifest.Name;
         if (await Timelines.FindWarningAsync(repository, settings.Snapshot, manifest, cancellationToken) is { } warning)
         {
             report.AddNote(warning);
         }
 
-        var source = await SnapshotBucket.GetAsync(repository, manifest, settings.Bucket, cancellationToken);
+        var source = await SnapshotBucket.GetAsync(
+            repository,
+            manifest,
+            settings.Bucket,
+            settings.AllowsPartial ? Replace : null,
+            cancellationToken
+        );
+        var hasGap = false;
         if (
             settings.Prefix.Length > 0
-            && !await source.ReadAsync(settings.Prefix, cancellationToken).AnyAsync(cancellationToken)
+            && !await source
+                .ReadAsync(settings.Prefix, _ => hasGap = true, cancellationToken)
+                .AnyAsync(cancellationToken)
+            && !hasGap
         )
         {
             throw new BackupTargetException(
@@ -85,7 +103,7 @@ internal sealed class BucketRestore(
         var context = new Context(source, catalog, destination, settings, report, progress);
 
         progress.Begin("objects");
-        await foreach (var batch in source.ReadAsync(settings.Prefix, cancellationToken))
+        await foreach (var batch in source.ReadAsync(settings.Prefix, OnGap, cancellationToken))
         {
             // Each object being restored buffers up to 16 MiB, so fewer large objects are restored at a time.
             foreach (
@@ -104,6 +122,30 @@ internal sealed class BucketRestore(
                     (versions, token) => RestoreKeyAsync(context, versions, token)
                 );
             }
+
+            // Only the last key can have more versions in the next batch.
+            foreach (var key in context.IncompleteKeys.Keys.Where(key => key != batch[^1].Record.Key))
+            {
+                context.IncompleteKeys.TryRemove(key, out _);
+            }
+        }
+
+        progress.AddLimitation(BypassedFiles.Describe(repository));
+
+        BucketRecord Replace(LostBucket lost)
+        {
+            progress.Report(lost.ToFinding());
+            return lost.CreateClosed(settings.ToBucket ?? settings.Bucket, root.Id, region.Name, time.GetUtcNow());
+        }
+
+        void OnGap(SnapshotGap gap)
+        {
+            if (!settings.AllowsPartial)
+            {
+                throw new BackupCorruptException(gap.Chunks[0].File);
+            }
+
+            progress.Report(gap.ToFinding(new Dictionary<long, string> { [source.Record.BucketId] = settings.Bucket }));
         }
     }
 
@@ -156,12 +198,24 @@ internal sealed class BucketRestore(
         foreach (var version in versions)
         {
             context.Progress.CountRecord();
+            var key = version.Record.Key;
+            if (version.FollowsGap)
+            {
+                context.IncompleteKeys[key] = true;
+            }
+
             try
             {
+                if (context.IncompleteKeys.ContainsKey(key))
+                {
+                    await KeepNoncurrentAsync(context, version, cancellationToken);
+                }
+
                 await RestoreVersionAsync(context, version, cancellationToken);
             }
             catch (InvalidDataException e)
             {
+                context.IncompleteKeys[key] = true;
                 var location = new ObjectLocation(
                     context.Settings.Bucket,
                     version.Record.Key,
@@ -172,6 +226,39 @@ internal sealed class BucketRestore(
                 );
             }
         }
+    }
+
+    /// <summary>Adds a delete marker if an older version would otherwise take the place of one that was not restored.</summary>
+    /// <exception cref="InvalidDataException">The marker would hide an object that the bucket has.</exception>
+    private async Task KeepNoncurrentAsync(
+        Context context,
+        SnapshotVersion version,
+        CancellationToken cancellationToken
+    )
+    {
+        if (
+            context is not { Settings.IsDryRun: false, Destination: { } bucket }
+            || !LossMarker.IsOlderVersion(version.Row)
+        )
+        {
+            return;
+        }
+
+        var latest = await metadata.FindLatestVersionAsync(bucket.BucketId, version.Record.Key, cancellationToken);
+        if (latest?.Order >= version.Record.Order)
+        {
+            return;
+        }
+
+        var row = LossMarker.Above(version.Row, time.GetUtcNow());
+        var marker = new SnapshotVersion(row, (ObjectRecord)row.Record, []);
+        var step = new RestoreStep(RestoreMode.Original, marker.Record.Order, latest?.Order);
+        if (latest is { IsDeleteMarker: false } || !await TryWriteAsync(context, marker, [step], cancellationToken))
+        {
+            throw new InvalidDataException("it could become current in place of a newer version that is lost");
+        }
+
+        context.Progress.Report(LossMarker.ToFinding(bucket.Name, version.Record.Key));
     }
 
     private async Task RestoreVersionAsync(
@@ -240,7 +327,8 @@ internal sealed class BucketRestore(
         }
 
         if (
-            bucket.OwnerId != context.Source.Record.OwnerId
+            context.Source.IsReplacement
+            || bucket.OwnerId != context.Source.Record.OwnerId
             || await metadata.FindAccountAsync(record.Acl.OwnerId, cancellationToken) is null
         )
         {
@@ -283,5 +371,9 @@ internal sealed class BucketRestore(
         BucketRestoreSettings Settings,
         BucketRestoreReport Report,
         CheckRun Progress
-    );
+    )
+    {
+        /// <summary>The keys of the current batch that may lack a version.</summary>
+        public ConcurrentDictionary<string, bool> IncompleteKeys { get; } = new(StringComparer.Ordinal);
+    }
 }

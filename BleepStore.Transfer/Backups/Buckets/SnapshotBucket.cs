@@ -3,12 +3,19 @@ using System.Runtime.CompilerServices;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
 using BleepStore.S3.Rules.Encryption;
+using BleepStore.Transfer.Backups.Salvage;
 using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Transfer.Backups.Buckets;
 
 /// <summary>An object version or delete marker in a snapshot, with the rows of its parts.</summary>
-internal sealed record SnapshotVersion(SnapshotRow Row, ObjectRecord Record, List<SnapshotRow> Parts);
+/// <param name="FollowsGap">True if the rows before it are lost, which may include newer versions.</param>
+internal sealed record SnapshotVersion(
+    SnapshotRow Row,
+    ObjectRecord Record,
+    List<SnapshotRow> Parts,
+    bool FollowsGap = false
+);
 
 /// <summary>One bucket in a snapshot.</summary>
 /// <param name="StoreKeys">The SSE-S3 keys of the store that was backed up, encrypted with that store's root key.</param>
@@ -29,12 +36,17 @@ internal sealed record SnapshotBucket(
     /// <summary>The entries of <see cref="Keys"/> that this restore has asked a key service for.</summary>
     public ConcurrentDictionary<ProtectedKey, Lazy<Task<byte[]>>> Unwrapped { get; } = new();
 
+    /// <summary>True if the bucket's own row is lost, and <see cref="Record"/> replaces it.</summary>
+    public bool IsReplacement { get; init; }
+
     /// <summary>Locates a bucket. Corrupt chunks that belong to other buckets are skipped.</summary>
     /// <exception cref="BackupTargetException">The snapshot has no such bucket.</exception>
+    /// <param name="replace">Creates a record for a bucket whose own row is lost. Null to fail instead.</param>
     public static async Task<SnapshotBucket> GetAsync(
         BackupRepository repository,
         SnapshotManifest manifest,
         string name,
+        Func<LostBucket, BucketRecord>? replace,
         CancellationToken cancellationToken
     )
     {
@@ -52,59 +64,79 @@ internal sealed record SnapshotBucket(
             }
         }
 
-        throw corrupt is null
-            ? new BackupTargetException(
+        if (corrupt is null)
+        {
+            throw new BackupTargetException(
                 $"Snapshot {manifest.Name} does not contain the bucket {name}. Choose another snapshot with --snapshot."
-            )
-            : new BackupCorruptException(corrupt);
+            );
+        }
+
+        if (replace is null)
+        {
+            throw new BackupCorruptException(corrupt);
+        }
+
+        var candidates = (await SnapshotSurvey.RunAsync(repository, manifest, cancellationToken)).LostBuckets.Values;
+        var names = string.Join(", ", candidates.Select(each => each.Name).DefaultIfEmpty("none"));
+        return candidates.FirstOrDefault(each => each.Name == name) is { } lost
+            ? new SnapshotBucket(repository, manifest, replace(lost), storeKeys, FirstChunk: 0) { IsReplacement = true }
+            : throw new BackupTargetException(
+                $"The intact files of snapshot {manifest.Name} do not name the bucket {name}. "
+                    + $"Buckets that have lost their records, and that --bucket accepts: {names}."
+            );
     }
 
     /// <summary>
     /// Reads the versions under a prefix in batches, ordered by key and then newest first. Incomplete uploads are excluded.
     /// </summary>
+    /// <param name="onGap">Receives each gap that may have held such versions.</param>
     public async IAsyncEnumerable<List<SnapshotVersion>> ReadAsync(
         string prefix,
+        Action<SnapshotGap> onGap,
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
         var batch = new List<SnapshotVersion>();
         var count = 0;
-        var rows = Repository
-            .ReadRowsAsync(Manifest.Metadata.Skip(FirstChunk), cancellationToken)
-            .SkipWhile(row => (row.Record as BucketRecord)?.BucketId != Record.BucketId)
-            .Skip(1)
-            .TakeWhile(row =>
-                row.Kind is not (SnapshotRowKind.Bucket or SnapshotRowKind.Upload or SnapshotRowKind.Numbers)
-            )
-            .SkipWhile(row => !Matches(row))
-            .TakeWhile(Matches);
-        await foreach (var row in rows)
+        var entries = SnapshotEntry
+            .ReadAsync(Manifest.Metadata.Skip(FirstChunk), Repository.FindChunkAsync, cancellationToken)
+            .SkipWhile(entry => entry.BucketId != Record.BucketId)
+            .SkipWhile(entry => entry.BucketId == Record.BucketId && IsBefore(entry.Row, prefix));
+        await foreach (var entry in entries)
         {
-            if (row.Record is ObjectRecord record)
+            if (entry.Gap is { } gap)
             {
-                if (count >= RowsPerBatch)
-                {
-                    yield return batch;
-                    batch = [];
-                    count = 0;
-                }
-
-                batch.Add(new SnapshotVersion(row, record, []));
-            }
-            else if (row.Record is PartRecord)
-            {
-                batch[^1].Parts.Add(row);
+                onGap(gap);
             }
 
-            count++;
+            if (
+                entry.BucketId != Record.BucketId
+                || entry.Row.Record is not ObjectRecord record
+                || !record.Key.StartsWith(prefix, StringComparison.Ordinal)
+            )
+            {
+                break;
+            }
+
+            if (count >= RowsPerBatch)
+            {
+                yield return batch;
+                batch = [];
+                count = 0;
+            }
+
+            var parts = entry.Details.FindAll(row => row.Record is PartRecord);
+            batch.Add(new SnapshotVersion(entry.Row, record, parts, FollowsGap: entry.Gap is not null));
+            count += 1 + parts.Count;
         }
 
         if (batch.Count > 0)
         {
             yield return batch;
         }
-
-        bool Matches(SnapshotRow row) =>
-            ((row.Record as ObjectRecord)?.Key ?? row.Key).StartsWith(prefix, StringComparison.Ordinal);
     }
+
+    private static bool IsBefore(SnapshotRow row, string prefix) =>
+        row.Record is BucketRecord
+        || (row.Record is ObjectRecord version && KeyOrder.Instance.Compare(version.Key, prefix) < 0);
 }

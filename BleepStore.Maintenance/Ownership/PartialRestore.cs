@@ -1,0 +1,13 @@
+using BleepStore.Metadata;
+
+namespace BleepStore.Maintenance.Ownership;
+
+/// <summary>Marks a store whose restore left something out. The original's tiers may hold the only copy of that (ADR 78).</summary>
+internal static class PartialRestore
+{
+    /// <summary>Holds the snapshot's name. It follows the store through every later move.</summary>
+    public const string Property = "partial-restore";
+
+    public static async ValueTask<bool> IsMarkedAsync(IMetadataStore metadata, CancellationToken cancellationToken) =>
+        await metadata.FindPropertyAsync(Property, cancellationToken) is not null;
+}

@@ -1,0 +1,139 @@
+using BleepStore.Common;
+using BleepStore.Configuration;
+using BleepStore.Configuration.Sections;
+using BleepStore.Provisioning.RootKeys;
+using BleepStore.Provisioning.Startup;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.KeyServices;
+using BleepStore.Transfer.Backups;
+
+namespace BleepStore.Provisioning.Store.Restore;
+
+/// <summary>The root key of a restored store.</summary>
+/// <param name="IsNew">True if the restore must write the key file.</param>
+/// <param name="IsReplacement">True if the snapshot's own key is unavailable.</param>
+internal sealed record RestoreRootKey(RootKey Key, bool IsNew = false, bool IsReplacement = false)
+{
+    private const string KeylessAdvice =
+        "If the key is lost, pass --without-root-key to restore everything that it does not encrypt.";
+
+    /// <summary>Finds the key before the restore writes anything. Returns null if the snapshot needs none.</summary>
+    /// <param name="mayReplace">True to continue with another key if the snapshot's is unavailable.</param>
+    /// <exception cref="CommandException">The key is unavailable.</exception>
+    public static async Task<RestoreRootKey?> FindAsync(
+        BackupRepository repository,
+        BackupKeys keys,
+        bool mayReplace,
+        BleepStoreOptions options,
+        IReadOnlyDictionary<string, string> environment,
+        CancellationToken cancellationToken
+    )
+    {
+        if (keys.Protected.Root is not null)
+        {
+            return await UnwrapAsync(keys, mayReplace, options, cancellationToken)
+                ?? OpenOrGenerate(options, environment) with
+                {
+                    IsReplacement = true,
+                };
+        }
+
+        if (keys.LocalRootKeyId is not { } needed)
+        {
+            return null;
+        }
+
+        var local = OpenOrGenerate(options, environment);
+        if (local.Key.Includes(needed))
+        {
+            return local;
+        }
+
+        // A cluster node can have two root keys: the key that the cluster uses, and a different key in the node's key file. The
+        // snapshot may need either key. At its first startup, the node re-encrypts the secrets with the cluster's key.
+        var hasFile = File.Exists(options.RootKeyPath);
+        if (
+            options.Cluster is { UsesDatabase: false }
+            && hasFile
+            && RootKeyFile.Open(options.RootKeyPath, fromEnvironment: null, mayCreate: false) is var fileKey
+            && fileKey.Includes(needed)
+        )
+        {
+            return new RestoreRootKey(fileKey);
+        }
+
+        var included = await keys.FindIncludedAsync(repository, cancellationToken);
+        if (included is not null && (local.IsNew || (options.Cluster is not null && !hasFile)))
+        {
+            return new RestoreRootKey(included, IsNew: true);
+        }
+
+        var found = local.IsNew ? "no root key was found" : $"the configured key is {local.Key.Id}";
+        var problem =
+            $"The snapshot needs the root key {needed}, but {found}. "
+            + $"Copy the key file to {options.RootKeyPath} or set {EncryptionOptions.RootKeyVariable}. "
+            + "To restore to another data directory, pass --data. ";
+        if (included is not null)
+        {
+            throw Unavailable(problem + "The backup includes the key, and installs it if no other is configured.");
+        }
+
+        if (RootKeyFile.Locate(needed, options, environment) is { } file)
+        {
+            throw Unavailable(problem + $"The key is in {file}.");
+        }
+
+        return mayReplace
+            ? local with
+            {
+                IsReplacement = true,
+            }
+            : throw Unavailable(
+                problem
+                    + "Only backups made with --with-root-key include the key. "
+                    + "If the backup is from a cluster that derived its key from cluster.secret, "
+                    + $"restore with a cluster configuration that has the original cluster.secret. {KeylessAdvice}"
+            );
+    }
+
+    /// <summary>Returns the configured key, or else a new one.</summary>
+    public static RestoreRootKey OpenOrGenerate(
+        BleepStoreOptions options,
+        IReadOnlyDictionary<string, string> environment
+    ) =>
+        !string.IsNullOrEmpty(RootKeyFile.FromEnvironment(options, environment)) || File.Exists(options.RootKeyPath)
+            ? new RestoreRootKey(RootKeyFile.Open(options, environment, mayCreate: false))
+            : new RestoreRootKey(RootKey.Generate(), IsNew: true);
+
+    private static CommandException Unavailable(string message) => new(ExitCodes.StoreUnavailable, message);
+
+    private static async Task<RestoreRootKey?> UnwrapAsync(
+        BackupKeys keys,
+        bool mayReplace,
+        BleepStoreOptions options,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            var service = options.Encryption.RootKeyService;
+            return new RestoreRootKey(
+                await keys.Protected.OpenRootKeyAsync(service, keys.Manifest.StoreId, cancellationToken)
+            );
+        }
+        catch (KeyServiceException e) when (e.IsDenied && mayReplace)
+        {
+            return null;
+        }
+        catch (KeyServiceException e)
+        {
+            // An outage does not show that the key is lost.
+            throw new CommandException(
+                ExitCodes.StoreUnavailable,
+                $"Failed to unwrap the snapshot's root key, so nothing was restored. {e.Message}"
+                    + (e.IsDenied ? $" {KeylessAdvice}" : ""),
+                e
+            );
+        }
+    }
+}
