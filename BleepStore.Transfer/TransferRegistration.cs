@@ -23,6 +23,7 @@ namespace BleepStore.Transfer;
 internal sealed record TransferSettings(
     BackupOptions Backup,
     string Location,
+    string RootKeySource,
     BackupDrives Drives,
     Func<IBackupTarget> OpenTarget,
     bool IsWritable
@@ -50,6 +51,7 @@ internal static class TransferRegistration
         )
         {
             Location = settings.Location,
+            RootKeySource = settings.RootKeySource,
             Drives = settings.Drives,
             Tiers = provider.GetRequiredService<StorageTiers>(),
             Jobs = provider.GetRequiredService<JobRunner>(),
@@ -60,6 +62,7 @@ internal static class TransferRegistration
         services.AddSingleton<BackupStatus>();
         services.AddSingleton<IHealthCondition>(provider => provider.GetRequiredService<BackupStatus>());
         services.AddSingleton<BackupHistory>();
+        services.AddSingleton<BackupDamage>();
         services.AddSingleton<BackupJobs>();
         services.AddSingleton<RestoreKeys>();
         services.AddSingleton<BucketRestore>();

@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Values;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Provisioning.Store;
 using BleepStore.Transfer.Backups;
@@ -33,6 +34,7 @@ internal sealed class BackupRoutes(
     BackupJobs jobs,
     BackupStatus status,
     BackupHistory history,
+    BackupDamage damage,
     BleepStoreOptions options,
     HostEnvironmentValues environment
 ) : IAdminRoutes
@@ -40,7 +42,7 @@ internal sealed class BackupRoutes(
     public IEnumerable<AdminRoute> Routes =>
         [
             new("POST", "/admin/backup", StartAsync),
-            new("GET", "/admin/backup", async (_, token) => AdminResponse.Ok(await ViewAsync(token))),
+            new("GET", "/admin/backup", GetAsync),
             new("DELETE", "/admin/backup", StopAsync),
         ];
 
@@ -92,6 +94,17 @@ internal sealed class BackupRoutes(
         }
     }
 
+    private async ValueTask<AdminResponse> GetAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        // The backup command polls this route.
+        if (jobs.Slot.Run is not { State: CheckState.Running })
+        {
+            await damage.RefreshAsync(cancellationToken);
+        }
+
+        return AdminResponse.Ok(await ViewAsync(cancellationToken));
+    }
+
     private async ValueTask<AdminResponse> StopAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         await jobs.Slot.StopAsync();
@@ -115,7 +128,8 @@ internal sealed class BackupRoutes(
                 )
                 : null;
         var last = await history.FindLastSuccessAsync(cancellationToken);
-        return new BackupView(target, snapshot, run, schedule, last, status.FindProblem(last));
+        var problem = status.FindProblem(last) ?? damage.Findings.FirstOrDefault()?.ToString();
+        return new BackupView(target, snapshot, run, schedule, last, problem);
     }
 
     /// <summary>The last backup and the schedule.</summary>

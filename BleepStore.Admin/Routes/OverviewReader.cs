@@ -39,6 +39,7 @@ internal sealed class OverviewReader(
     IntegrityChecks checks,
     ScrubOptions scrub,
     BackupHistory backups,
+    BackupDamage backupDamage,
     ReplicationReporter replication,
     TierReporter tiers,
     StoreJobs jobs,
@@ -71,6 +72,10 @@ internal sealed class OverviewReader(
 
         var checking = health.CheckAsync(cancellationToken);
         var lastBackup = backups.FindLastSuccessAsync(cancellationToken);
+
+        // The console's polling must not wake the drive of an intact backup.
+        var readingMarks =
+            verifies || backupDamage.Findings.Any() ? backupDamage.RefreshAsync(cancellationToken) : Task.CompletedTask;
         var refreshing = certificates.RefreshAsync(cancellationToken);
         var counting = ReadPartAsync("the object counts", CountAsync, cancellationToken);
         var listing = ReadPartAsync("the disks", token => ReadDisksAsync(verifies, token), cancellationToken);
@@ -109,7 +114,7 @@ internal sealed class OverviewReader(
         var destinations = await replicating;
         var access = await reviewing;
         var effects = await previewing;
-        await refreshing;
+        await Task.WhenAll(refreshing, readingMarks);
 
         // A database that fails is one finding, however many parts need it.
         var databaseError = counts.Error ?? destinations.Error;
@@ -124,6 +129,7 @@ internal sealed class OverviewReader(
             .. counts.Value?.Findings ?? [],
             .. destinations.Value?.SelectMany(status => ReplicationFindings.List(status, time.GetUtcNow())) ?? [],
             .. access.Value ?? [],
+            .. backupDamage.Findings,
             .. DescribeRestart(effects.Value ?? RestartEffects.None),
             .. errors.OfType<string>().Select(error => StatusKinds.StatusIncomplete.Create(error)),
             .. doubts.OfType<string>().Select(doubt => StatusKinds.StatusUncertain.Create(doubt)),

@@ -4,7 +4,10 @@ namespace BleepStore.Metadata.Records;
 internal static class ServerFeatures
 {
     /// <summary>The <see cref="ServerRecord.FeatureLevel"/> of this release.</summary>
-    public const int Current = 3;
+    public const int Current = 4;
+
+    /// <summary>The level that can use a backup target in snapshot format 4.</summary>
+    public const int MirroredBackups = 4;
 
     private const int Replication = 1;
     private const int ExternalUsers = 2;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Security.Cryptography;
 using System.Text.RegularExpressions;
 
 namespace BleepStore.Transfer.Backups;
@@ -12,9 +13,14 @@ namespace BleepStore.Transfer.Backups;
 /// backup.json                    the store ID
 /// snapshots/{run}.json           <see cref="SnapshotManifest"/>, written last
 /// snapshots/{run}.blobs          format 1 only; ignored, and deleted with its snapshot
+/// snapshots/{run}.pending        exists while the two manifests are written or deleted
+/// snapshots/{run}.corrupt        <see cref="SnapshotMarks"/>
 /// metadata/{run}/{number}        <see cref="MetadataChunk"/>
 /// packs/{run}/{number}           <see cref="BackupPack"/>
 /// packs/{run}/{number}.corrupt   marks a pack whose data failed verification
+/// copies/...                     <see cref="MirroredFiles"/>
+/// usage/{run}                    <see cref="PackUsage"/>
+/// catalog/{id}                   <see cref="CatalogCache"/>
 /// timelines/{run}.json           <see cref="TimelineLink"/>
 /// locks/{time}.{host}.{pid}.{id} <see cref="BackupLock"/>
 /// </code>
@@ -27,19 +33,29 @@ internal static partial class BackupLayout
     public const string Packs = "packs";
     public const string Links = "timelines";
     public const string Locks = "locks";
+    public const string Usage = "usage";
+    public const string Catalog = "catalog";
+    public const string PendingSuffix = ".pending";
     public const string CorruptSuffix = ".corrupt";
 
+    private const string Copies = "copies/";
     private const string RunFormat = "yyyy-MM-dd't'HH-mm-ss-fff'z'";
     private const string RunPattern = "[0-9]{4}-[0-9]{2}-[0-9]{2}t[0-9]{2}-[0-9]{2}-[0-9]{2}-[0-9]{3}z";
 
     [GeneratedRegex(
         @"^(snapshots/"
             + RunPattern
-            + @"\.(json|blobs)"
+            + @"\.(json|blobs|pending|corrupt)"
+            + "|copies/snapshots/"
+            + RunPattern
+            + @"\.json"
+            + "|usage/"
+            + RunPattern
+            + "|catalog/[0-9a-f]{32}"
             + "|timelines/"
             + RunPattern
             + @"\.json"
-            + "|metadata/"
+            + "|(copies/)?metadata/"
             + RunPattern
             + "/[0-9a-f]{8}"
             + "|packs/"
@@ -56,6 +72,18 @@ internal static partial class BackupLayout
     public static bool IsBackupFile(string name) => BackupFileName.IsMatch(name);
 
     public static string ManifestOf(string run) => $"{Snapshots}/{run}.json";
+
+    /// <summary>Returns the place of the second copy of a file or folder.</summary>
+    public static string CopyOf(string name) => Copies + name;
+
+    public static string OriginalOf(string file) =>
+        file.StartsWith(Copies, StringComparison.Ordinal) ? file[Copies.Length..] : file;
+
+    /// <summary>Returns an unused name for a pack that takes over data from another.</summary>
+    public static string NewPackBeside(string pack) => NewFileIn($"{Packs}/{RunOf(pack)}");
+
+    public static string NewFileIn(string folder) =>
+        $"{folder}/{RandomNumberGenerator.GetHexString(32, lowercase: true)}";
 
     /// <summary>Returns a run name that sorts after <paramref name="latest"/>, even if the clock went backward.</summary>
     public static string NewRun(DateTimeOffset now, string? latest = null)
@@ -77,7 +105,7 @@ internal static partial class BackupLayout
             : null;
 
     /// <summary>Returns the run that wrote a backup file.</summary>
-    public static string RunOf(string file) => file.Split('/', '.')[1];
+    public static string RunOf(string file) => OriginalOf(file).Split('/', '.')[1];
 
     public static bool IsNewerThan(string file, string run) => string.CompareOrdinal(RunOf(file), run) > 0;
 }

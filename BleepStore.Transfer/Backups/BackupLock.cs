@@ -126,7 +126,7 @@ internal sealed class BackupLock(BackupRepository repository, TimeProvider time,
     private async Task<string?> FindHolderAsync(CancellationToken cancellationToken)
     {
         await foreach (
-            var (file, _) in repository
+            var (file, _, _) in repository
                 .ListAsync(BackupLayout.Locks, cancellationToken)
                 .Where(file => file.Name != _file)
         )
@@ -145,10 +145,17 @@ internal sealed class BackupLock(BackupRepository repository, TimeProvider time,
     private async Task<DateTimeOffset?> FindRenewalTimeAsync(string file, CancellationToken cancellationToken)
     {
         var content = new byte[64];
-        return await repository.Target.ReadAsync(file, 0, content, cancellationToken) is { } length
-            ? BackupLayout.TimeOf(Encoding.ASCII.GetString(content, 0, length))
-                ?? BackupLayout.TimeOf(BackupLayout.RunOf(file))
-            : null;
+        try
+        {
+            return await repository.Target.ReadAsync(file, 0, content, cancellationToken) is { } length
+                ? BackupLayout.TimeOf(Encoding.ASCII.GetString(content, 0, length))
+                    ?? BackupLayout.TimeOf(BackupLayout.RunOf(file))
+                : null;
+        }
+        catch (MediaErrorException)
+        {
+            return BackupLayout.TimeOf(BackupLayout.RunOf(file));
+        }
     }
 
     private static bool HasExited(string file)

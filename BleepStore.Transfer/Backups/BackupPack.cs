@@ -8,7 +8,15 @@ namespace BleepStore.Transfer.Backups;
 /// <param name="Offset">The offset of the piece in the blob.</param>
 /// <param name="Checksum">The CRC-32C of the piece.</param>
 /// <param name="Position">The offset of the piece in the pack.</param>
-internal readonly record struct BackupPackEntry(UInt128 Key, long Offset, int Length, uint Checksum, int Position)
+/// <param name="Number">The position of the entry in the index.</param>
+internal readonly record struct BackupPackEntry(
+    UInt128 Key,
+    long Offset,
+    int Length,
+    uint Checksum,
+    int Position,
+    int Number
+)
 {
     public bool Matches(ReadOnlySpan<byte> data) => Crc32C.Append(0, data) == Checksum;
 }
@@ -49,17 +57,42 @@ internal sealed class BackupPack
 
     public void Add(UInt128 key, long offset, int length)
     {
-        _entries.Add(new BackupPackEntry(key, offset, length, Crc32C.Append(0, GetMemory(length).Span), _length));
+        _entries.Add(
+            new BackupPackEntry(key, offset, length, Crc32C.Append(0, GetMemory(length).Span), _length, _entries.Count)
+        );
         _length += length;
+    }
+
+    /// <summary>Adds pieces of another pack, which must have been verified.</summary>
+    public void AddFrom(ReadOnlyMemory<byte> pack, IEnumerable<BackupPackEntry> entries)
+    {
+        foreach (var entry in entries)
+        {
+            pack.Slice(entry.Position, entry.Length).CopyTo(GetMemory(entry.Length));
+            Add(entry.Key, entry.Offset, entry.Length);
+        }
     }
 
     /// <summary>Returns the complete file. Call <see cref="Clear"/> before adding more pieces.</summary>
     public ReadOnlyMemory<byte> Finish()
     {
-        var index = _buffer.AsSpan(_length);
-        for (var i = 0; i < _entries.Count; i++)
+        var index = WriteIndex(_entries);
+        index.CopyTo(_buffer, _length);
+        return _buffer.AsMemory(0, _length + index.Length);
+    }
+
+    /// <summary>Returns the checksum that the trailer has for these entries.</summary>
+    public static uint ChecksumOf(IReadOnlyList<BackupPackEntry> entries) =>
+        BinaryPrimitives.ReadUInt32LittleEndian(WriteIndex(entries).AsSpan(^12..));
+
+    /// <summary>Encodes the index and trailer.</summary>
+    public static byte[] WriteIndex(IReadOnlyList<BackupPackEntry> entries)
+    {
+        var encoded = new byte[(entries.Count * EntrySize) + TrailerSize];
+        var index = encoded.AsSpan();
+        for (var i = 0; i < entries.Count; i++)
         {
-            var entry = _entries[i];
+            var entry = entries[i];
             var bytes = index.Slice(i * EntrySize, EntrySize);
             BinaryPrimitives.WriteUInt128BigEndian(bytes, entry.Key);
             BinaryPrimitives.WriteInt64LittleEndian(bytes[16..], entry.Offset);
@@ -67,11 +100,11 @@ internal sealed class BackupPack
             BinaryPrimitives.WriteUInt32LittleEndian(bytes[28..], entry.Checksum);
         }
 
-        var end = _entries.Count * EntrySize;
-        BinaryPrimitives.WriteInt32LittleEndian(index[end..], _entries.Count);
+        var end = entries.Count * EntrySize;
+        BinaryPrimitives.WriteInt32LittleEndian(index[end..], entries.Count);
         BinaryPrimitives.WriteUInt32LittleEndian(index[(end + 4)..], Crc32C.Append(0, index[..(end + 4)]));
         Magic.CopyTo(index[(end + 8)..]);
-        return _buffer.AsMemory(0, _length + end + TrailerSize);
+        return encoded;
     }
 
     public void Clear()
@@ -110,7 +143,8 @@ internal sealed class BackupPack
                 BinaryPrimitives.ReadInt64LittleEndian(bytes[16..]),
                 BinaryPrimitives.ReadInt32LittleEndian(bytes[24..]),
                 BinaryPrimitives.ReadUInt32LittleEndian(bytes[28..]),
-                position
+                position,
+                i
             );
             position += entries[i].Length;
         }

@@ -1,4 +1,4 @@
-using System.Security.Cryptography;
+using System.Collections;
 using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Transfer.Backups;
@@ -16,13 +16,14 @@ internal sealed record PruneResult(
 
 /// <summary>
 /// Carries out a <see cref="RetentionPlan"/>. Deletes expired snapshots and unused files. Also compacts packs (files of object data) that
-/// contain mostly unused data. Pruning can be interrupted at any point. Files newer than the latest snapshot are kept so that an
+/// are damaged or contain mostly unused data. Pruning can be interrupted at any point. Files newer than the latest snapshot are kept so that an
 /// interrupted backup can resume.
 /// </summary>
 /// <param name="targetLock">The lock on the backup target, which must be acquired before the catalog is loaded. Null for a dry run.</param>
 internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
 {
     private readonly BackupRepository _repository = catalog.Repository;
+    private readonly Dictionary<CatalogPack, PackMove> _moves = [];
     private long _freedBytes;
 
     /// <summary>Prunes a backup target as a standalone operation, without running a backup.</summary>
@@ -44,6 +45,7 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
         if (!isDryRun)
         {
             await targetLock.AcquireAsync(cancellationToken);
+            await repository.SettleManifestsAsync(cancellationToken);
         }
 
         using var catalog = new PackCatalog(repository);
@@ -54,26 +56,29 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
     public async Task<PruneResult> RunAsync(RetentionPolicy policy, CancellationToken cancellationToken)
     {
         var names = await _repository.ListSnapshotsAsync(cancellationToken);
-        using var plan = new RetentionPlan(catalog);
+        var plan = new RetentionPlan(catalog, savesUsage: targetLock is not null);
         await plan.BuildAsync(names, policy, cancellationToken);
-        if (targetLock is not null)
-        {
-            await catalog.MarkCorruptPacksAsync(cancellationToken);
-        }
-
-        var removed = plan.Removed.ToHashSet();
-        await DeleteAllAsync(
-            BackupLayout.Snapshots,
-            file => removed.Contains(BackupLayout.RunOf(file)),
-            cancellationToken
-        );
+        await MarkDamageAsync(plan, cancellationToken);
+        await RemoveSnapshotsAsync([.. plan.Removed], cancellationToken);
         if (plan.KnowsAllReferences && names is [.., var latest])
         {
+            var kept = names.Except(plan.Removed).ToHashSet();
             await DeleteAllAsync(
-                BackupLayout.Metadata,
-                file => !BackupLayout.IsNewerThan(file, latest) && !plan.NeededChunks.Contains(file),
+                BackupLayout.Usage,
+                file => !kept.Contains(BackupLayout.RunOf(file)),
                 cancellationToken
             );
+            foreach (var (file, length) in plan.StoredChunks)
+            {
+                if (
+                    !plan.NeededChunks.Contains(BackupLayout.OriginalOf(file))
+                    && !BackupLayout.IsNewerThan(file, latest)
+                )
+                {
+                    await DeleteAsync(new BackupFile(file, length), cancellationToken);
+                }
+            }
+
             await PrunePacksAsync(plan, latest, cancellationToken);
         }
 
@@ -87,23 +92,75 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
         );
     }
 
+    private async Task MarkDamageAsync(RetentionPlan plan, CancellationToken cancellationToken)
+    {
+        if (targetLock is null)
+        {
+            return;
+        }
+
+        await catalog.MarkCorruptPacksAsync(cancellationToken);
+        foreach (var name in plan.Corrupt)
+        {
+            await _repository.Marks.AddAsync(name, cancellationToken);
+        }
+    }
+
+    private async Task RemoveSnapshotsAsync(HashSet<string> names, CancellationToken cancellationToken)
+    {
+        var snapshots = await _repository
+            .ListMirroredAsync(BackupLayout.Snapshots, cancellationToken)
+            .ToLookupAsync(file => BackupLayout.RunOf(file.Name), cancellationToken: cancellationToken);
+        foreach (var files in snapshots.Where(files => names.Contains(files.Key)))
+        {
+            _freedBytes += files.Sum(file => file.Length);
+            if (targetLock is null)
+            {
+                continue;
+            }
+
+            await targetLock.EnsureHeldAsync(cancellationToken);
+            await _repository.DeleteManifestAsync(files.Key, cancellationToken);
+            foreach (var file in files.Where(file => !file.Name.EndsWith(".json", StringComparison.Ordinal)))
+            {
+                await _repository.Target.DeleteAsync(file.Name, cancellationToken);
+            }
+        }
+    }
+
     private async Task PrunePacksAsync(RetentionPlan plan, string latest, CancellationToken cancellationToken)
     {
+        var hasLosses = plan.Incomplete.Count > 0 || !plan.NeededEntries.IsIntact;
         var sparse = new List<CatalogPack>();
         foreach (var pack in catalog.Packs.Where(pack => !BackupLayout.IsNewerThan(pack.File.Name, latest)))
         {
             // Keep corrupt packs while any snapshot is incomplete. They may hold the only remains of the snapshot's missing data.
-            if ((!pack.HasIndex || pack.IsIntact == false) && plan.Incomplete.Count > 0)
+            if ((!pack.HasIndex || pack.IsIntact == false) && hasLosses)
+            {
+                continue;
+            }
+
+            var isDamaged = pack.IsIntact == false;
+            if (!isDamaged && plan.NeededEntries.ContainsAll(pack))
             {
                 continue;
             }
 
             var needed = ListNeeded(plan, pack);
+            var isWorthKeeping =
+                !isDamaged && needed.Count > 0 && needed.Sum(entry => (long)entry.Length) >= pack.File.Length / 2;
+
+            // The cache alone is no proof of what a pack holds.
+            if (isWorthKeeping || !await catalog.ConfirmIndexAsync(pack, cancellationToken))
+            {
+                continue;
+            }
+
             if (needed.Count == 0)
             {
                 await DeletePackAsync(pack, cancellationToken);
             }
-            else if (needed.Sum(entry => (long)entry.Length) < pack.File.Length / 2)
+            else
             {
                 sparse.Add(pack);
             }
@@ -113,13 +170,28 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
         if (sparse.Count > 0)
         {
             await CompactAsync(plan, sparse, cancellationToken);
+            await RecordMovesAsync(cancellationToken);
+        }
+
+        await MarkDamageAsync(plan, cancellationToken);
+    }
+
+    // After an interruption, a usage file names a missing pack, and is rebuilt from the snapshot's rows.
+    private async Task RecordMovesAsync(CancellationToken cancellationToken)
+    {
+        await foreach (var manifest in _repository.ReadManifestsAsync(cancellationToken))
+        {
+            if (await PackUsage.FindAsync(catalog, manifest, cancellationToken) is { } usage && usage.Apply(_moves))
+            {
+                await usage.SaveAsync(manifest, cancellationToken);
+            }
         }
     }
 
     private async Task CompactAsync(RetentionPlan plan, List<CatalogPack> packs, CancellationToken cancellationToken)
     {
         var merged = new BackupPack();
-        var sources = new List<CatalogPack>();
+        var sources = new List<Source>();
         var buffer = new byte[BackupPack.MaxSize];
         foreach (var pack in packs)
         {
@@ -135,37 +207,36 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
                 await ReplaceAsync(sources, merged, cancellationToken);
             }
 
-            foreach (var entry in needed)
-            {
-                buffer.AsMemory(entry.Position, entry.Length).CopyTo(merged.GetMemory(entry.Length));
-                merged.Add(entry.Key, entry.Offset, entry.Length);
-            }
-
-            sources.Add(pack);
+            var kept = new BitArray(pack.Count);
+            needed.ForEach(entry => kept[entry.Number] = true);
+            sources.Add(new Source(pack, merged.Entries.Count, kept));
+            merged.AddFrom(buffer, needed);
         }
 
         await ReplaceAsync(sources, merged, cancellationToken);
     }
 
-    private async Task ReplaceAsync(List<CatalogPack> sources, BackupPack merged, CancellationToken cancellationToken)
+    private async Task ReplaceAsync(List<Source> sources, BackupPack merged, CancellationToken cancellationToken)
     {
         if (sources.Count == 0)
         {
             return;
         }
 
-        var content = merged.Finish();
-        _freedBytes -= content.Length;
+        _freedBytes -= merged.Finish().Length;
         if (targetLock is not null)
         {
-            var name =
-                $"{BackupLayout.Packs}/{BackupLayout.RunOf(sources[^1].File.Name)}/{RandomNumberGenerator.GetHexString(32, lowercase: true)}";
-            await _repository.Target.WriteAsync(name, content, cancellationToken);
+            var written = await catalog.WriteAsync(
+                BackupLayout.NewPackBeside(sources[^1].Pack.File.Name),
+                merged,
+                cancellationToken
+            );
+            sources.ForEach(source => _moves[source.Pack] = new PackMove(written, source.First, source.Kept));
         }
 
         foreach (var source in sources)
         {
-            await DeletePackAsync(source, cancellationToken);
+            await DeletePackAsync(source.Pack, cancellationToken);
         }
 
         sources.Clear();
@@ -174,7 +245,14 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
 
     // If several packs hold the same data, keep every copy. The copies have not been verified, so any of them could be corrupt.
     private List<BackupPackEntry> ListNeeded(RetentionPlan plan, CatalogPack pack) =>
-        catalog.ListEntries(pack).FindAll(entry => plan.NeededBlobs.Find(entry.Key).Count > 0);
+        catalog
+            .ListEntries(pack)
+            .FindAll(entry =>
+                plan.NeededEntries.Contains(pack, entry)
+                || catalog
+                    .Find(entry.Key, (entry.Offset, entry.Length))
+                    .Exists(copy => plan.NeededEntries.Contains(copy.Pack, copy.Entry))
+            );
 
     private async Task DeleteAllAsync(string folder, Func<string, bool> isUnused, CancellationToken cancellationToken)
     {
@@ -187,7 +265,8 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
     private async Task DeletePackAsync(CatalogPack pack, CancellationToken cancellationToken)
     {
         await DeleteAsync(pack.File, cancellationToken);
-        if (pack.IsIntact == false)
+        pack.IsDeleted = true;
+        if (pack.IsMarked)
         {
             await DeleteAsync(new BackupFile(pack.File.Name + BackupLayout.CorruptSuffix, 0), cancellationToken);
         }
@@ -202,4 +281,6 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
             await _repository.Target.DeleteAsync(file.Name, cancellationToken);
         }
     }
+
+    private sealed record Source(CatalogPack Pack, int First, BitArray Kept);
 }

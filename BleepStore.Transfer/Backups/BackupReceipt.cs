@@ -12,7 +12,8 @@ namespace BleepStore.Transfer.Backups;
 /// target's snapshots reveals whether the target was wiped or the store was rolled back.
 /// </summary>
 /// <param name="LastSuccess">The time at which the latest complete snapshot was taken, or null if there is none.</param>
-internal sealed record BackupReceipt(string Snapshot, DateTimeOffset? LastSuccess = null)
+/// <param name="Folder">The path of a folder target. Null before release 0.6.0.</param>
+internal sealed record BackupReceipt(string Snapshot, DateTimeOffset? LastSuccess = null, string? Folder = null)
 {
     public const string Prefix = "backup/";
 
@@ -41,6 +42,17 @@ internal sealed record BackupReceipt(string Snapshot, DateTimeOffset? LastSucces
         return [.. receipts.Select(property => Parse(property.Value)!.Snapshot)];
     }
 
+    /// <summary>Lists the folders that the store has backed up to, most recent first.</summary>
+    public static async Task<IEnumerable<string>> ListFoldersAsync(
+        IMetadataStore metadata,
+        CancellationToken cancellationToken
+    ) =>
+        (await metadata.ListPropertiesAsync(Prefix, after: null, MaxTargets, cancellationToken))
+            .Select(property => Parse(property.Value)!)
+            .OrderByDescending(receipt => receipt.Snapshot, StringComparer.Ordinal)
+            .Select(receipt => receipt.Folder)
+            .OfType<string>();
+
     public static async Task<BackupReceipt?> FindAsync(
         IMetadataStore metadata,
         string property,
@@ -50,16 +62,18 @@ internal sealed record BackupReceipt(string Snapshot, DateTimeOffset? LastSucces
     /// <summary>Records a committed snapshot. The caller holds the target's lock, so there is no competing update.</summary>
     public static async Task SaveAsync(
         IMetadataStore metadata,
-        string property,
+        IBackupTarget target,
         SnapshotManifest snapshot,
         DateTimeOffset now,
         CancellationToken cancellationToken
     )
     {
+        var property = PropertyOf(target);
         var stored = await metadata.FindPropertyAsync(property, cancellationToken);
         var receipt = new BackupReceipt(
             snapshot.Name,
-            snapshot.Damaged == 0 ? snapshot.TakenAt : Parse(stored)?.LastSuccess
+            snapshot.Damaged == 0 ? snapshot.TakenAt : Parse(stored)?.LastSuccess,
+            (target as FolderTarget)?.Name
         );
         var value = JsonSerializer.Serialize(receipt, BackupJson.Default.BackupReceipt);
         await metadata.ExecuteAsync(

@@ -15,8 +15,23 @@ internal sealed class BackupRepository(IBackupTarget target)
 {
     private const int MaxDocumentBytes = 256 << 20;
     private const int IndexReadAheadBytes = 4096;
+    private const int SmallFileBytes = 64 * 1024;
+    private const int BlockBytes = 4096;
+
+    // A drive can take seconds for each failed read. Isolating one bad block of a pack takes 13.
+    private const int MaxFailedReads = 128;
+
+    private volatile bool _hadSnapshots;
+    private MirroredFiles? _mirrors;
 
     public IBackupTarget Target => target;
+
+    public MirroredFiles Mirrors => LazyInitializer.EnsureInitialized(ref _mirrors, () => new MirroredFiles(this));
+
+    public SnapshotMarks Marks => new(this);
+
+    /// <summary>Whether new snapshots get <see cref="SnapshotManifest.CurrentFormat"/>. <see cref="ClaimAsync"/> decides that.</summary>
+    public bool IsMirrored { get; private set; }
 
     /// <summary>Lists the backup files in a folder, skipping all other files.</summary>
     public IAsyncEnumerable<BackupFile> ListAsync(string folder, CancellationToken cancellationToken) =>
@@ -26,13 +41,16 @@ internal sealed class BackupRepository(IBackupTarget target)
     /// Checks that the backup target belongs to the given store, whose ID must match the target's identity file. An unused target is
     /// assigned to the store. If the identity file is lost or corrupt, it is rebuilt from the snapshot manifests.
     /// </summary>
+    /// <param name="mayUpgrade">False while a server of an earlier release may need to write to the target.</param>
     /// <exception cref="BackupTargetException">The target belongs to another store or program.</exception>
-    public async Task ClaimAsync(string storeId, CancellationToken cancellationToken)
+    public async Task ClaimAsync(string storeId, bool mayUpgrade, CancellationToken cancellationToken)
     {
         var bytes = await ReadAllAsync(BackupLayout.IdentityFile, cancellationToken);
         var identity = bytes is null ? null : TryParse(bytes, BackupJson.Default.BackupIdentity);
-        var owner = identity?.StoreId
-            ?? (await ReadManifestsAsync(cancellationToken).FirstOrDefaultAsync(cancellationToken))?.StoreId;
+        var latest = await ReadManifestsAsync(cancellationToken).FirstOrDefaultAsync(cancellationToken);
+
+        // The identity file has no checksum, so a manifest outweighs an ID that differs.
+        var owner = latest?.StoreId == storeId ? storeId : identity?.Owner ?? latest?.StoreId;
         if (owner is null && bytes is not null)
         {
             throw new BackupTargetException(
@@ -47,12 +65,11 @@ internal sealed class BackupRepository(IBackupTarget target)
             );
         }
 
-        if (identity is null)
+        IsMirrored = mayUpgrade || latest is { IsMirrored: true };
+        var current = BackupIdentity.Of(storeId, IsMirrored);
+        if (identity != current)
         {
-            var json = JsonSerializer.SerializeToUtf8Bytes(
-                new BackupIdentity(SnapshotManifest.PlainFormat, storeId),
-                BackupJson.Default.BackupIdentity
-            );
+            var json = JsonSerializer.SerializeToUtf8Bytes(current, BackupJson.Default.BackupIdentity);
             await target.WriteAsync(BackupLayout.IdentityFile, json, cancellationToken);
         }
     }
@@ -60,14 +77,40 @@ internal sealed class BackupRepository(IBackupTarget target)
     /// <summary>Lists snapshot names, oldest first.</summary>
     public async ValueTask<ImmutableArray<string>> ListSnapshotsAsync(CancellationToken cancellationToken)
     {
+        var copies = await ListRunsAsync(BackupLayout.CopyOf(BackupLayout.Snapshots), ".json", cancellationToken);
         var files = await ListAsync(BackupLayout.Snapshots, cancellationToken).ToListAsync(cancellationToken);
-        return
+        var runs = files.ToLookup(file => Path.GetExtension(file.Name), file => BackupLayout.RunOf(file.Name));
+
+        // A copy without its manifest is a snapshot, unless a backup or prune stopped between the two.
+        ImmutableArray<string> names =
         [
-            .. files
-                .Where(file => file.Name.EndsWith(".json", StringComparison.Ordinal))
-                .Select(file => BackupLayout.RunOf(file.Name))
-                .Order(StringComparer.Ordinal),
+            .. copies.Except(runs[BackupLayout.PendingSuffix]).Union(runs[".json"]).Order(StringComparer.Ordinal),
         ];
+        _hadSnapshots |= !names.IsEmpty;
+        return names;
+    }
+
+    /// <summary>Lists the runs that have a file with a suffix in a folder.</summary>
+    public ValueTask<List<string>> ListRunsAsync(string folder, string suffix, CancellationToken cancellationToken) =>
+        ListAsync(folder, cancellationToken)
+            .Where(file => file.Name.EndsWith(suffix, StringComparison.Ordinal))
+            .Select(file => BackupLayout.RunOf(file.Name))
+            .ToListAsync(cancellationToken);
+
+    /// <summary>Lists a folder of <see cref="MirroredFiles"/>, and then their copies.</summary>
+    public IAsyncEnumerable<BackupFile> ListMirroredAsync(string folder, CancellationToken cancellationToken) =>
+        ListAsync(folder, cancellationToken).Concat(ListAsync(BackupLayout.CopyOf(folder), cancellationToken));
+
+    /// <summary>Call this before counting a missing file as damage.</summary>
+    /// <exception cref="BackupTargetException">The whole target has disappeared.</exception>
+    public async Task RequirePresentAsync(CancellationToken cancellationToken)
+    {
+        if (_hadSnapshots && (await ListSnapshotsAsync(cancellationToken)).IsEmpty)
+        {
+            throw new BackupTargetException(
+                $"All snapshots disappeared from {target.Name} while it was being read. Check that it is mounted, and run the command again."
+            );
+        }
     }
 
     /// <summary>Returns the name of the latest snapshot that matches a selector.</summary>
@@ -125,45 +168,98 @@ internal sealed class BackupRepository(IBackupTarget target)
     public async ValueTask<SnapshotManifest?> FindManifestAsync(string name, CancellationToken cancellationToken)
     {
         var file = BackupLayout.ManifestOf(name);
-        if (await ReadAllAsync(file, cancellationToken) is not { } bytes)
+        var format = 0;
+        if (
+            await Mirrors.FindAsync<SnapshotManifest>(
+                file,
+                SmallFileBytes,
+                Parse,
+                found => found.IsMirrored,
+                cancellationToken
+            ) is
+            { } manifest
+        )
         {
-            return null;
-        }
-
-        // Parse only the format number and store ID first, because manifests of every format have those fields.
-        if (TryParse(bytes, BackupJson.Default.BackupIdentity) is { Format: > SnapshotManifest.CurrentFormat } header)
-        {
-            throw new BackupTargetException(
-                $"{file} in {target.Name} has format {header.Format}, which is newer than this release supports. Upgrade BleepStore."
-            );
-        }
-
-        return
-            TryParse(bytes, BackupJson.Default.SnapshotManifest) is { Metadata.IsDefaultOrEmpty: false } manifest
-            && manifest.Metadata.All(chunk =>
-                chunk is { Length: > 0 and <= MaxDocumentBytes } && BackupLayout.IsBackupFile(chunk.File)
-            )
-            && (manifest is { Format: 1, Checksum: null } || manifest.Checksum == manifest.ComputeChecksum())
-            ? manifest with
+            return manifest with
             {
                 Name = name,
+                Metadata = [.. manifest.Metadata.Select(chunk => chunk with { IsMirrored = manifest.IsMirrored })],
+            };
+        }
+
+        return format <= SnapshotManifest.CurrentFormat
+            ? null
+            : throw new BackupTargetException(
+                $"{file} in {target.Name} has format {format}, which is newer than this release supports. Upgrade BleepStore."
+            );
+
+        SnapshotManifest? Parse(byte[] bytes)
+        {
+            var parsed = TryParse(bytes, BackupJson.Default.SnapshotManifest);
+            if (parsed is { Format: <= SnapshotManifest.CurrentFormat } && IsIntact(parsed))
+            {
+                return parsed;
             }
-            : null;
+
+            // If the checksum fits another format number, only that number is corrupt.
+            var known = Enumerable.Range(1, SnapshotManifest.CurrentFormat);
+            if (parsed is null || !known.Any(number => IsIntact(parsed with { Format = number })))
+            {
+                // Manifests of every format have the fields of the identity file.
+                format = Math.Max(format, TryParse(bytes, BackupJson.Default.BackupIdentity)?.Format ?? 0);
+            }
+
+            return null;
+        }
     }
 
     /// <summary>Writes the manifest, which completes a snapshot. All other files of the snapshot must already be durable.</summary>
-    public ValueTask WriteManifestAsync(SnapshotManifest manifest, CancellationToken cancellationToken) =>
-        target.WriteAsync(
-            BackupLayout.ManifestOf(manifest.Name),
-            JsonSerializer.SerializeToUtf8Bytes(
-                manifest with
-                {
-                    Checksum = manifest.ComputeChecksum(),
-                },
-                BackupJson.Default.SnapshotManifest
-            ),
-            cancellationToken
-        );
+    public async ValueTask WriteManifestAsync(SnapshotManifest manifest, CancellationToken cancellationToken)
+    {
+        var file = BackupLayout.ManifestOf(manifest.Name);
+        var complete = manifest with { Checksum = manifest.ComputeChecksum() };
+        var json = JsonSerializer.SerializeToUtf8Bytes(complete, BackupJson.Default.SnapshotManifest);
+        if (!manifest.IsMirrored)
+        {
+            await target.WriteAsync(file, json, cancellationToken);
+            return;
+        }
+
+        await target.WriteAsync(PendingOf(manifest.Name), ReadOnlyMemory<byte>.Empty, cancellationToken);
+        await target.WriteAsync(BackupLayout.CopyOf(file), json, cancellationToken);
+        await target.WriteAsync(file, json, cancellationToken);
+        try
+        {
+            await target.DeleteAsync(PendingOf(manifest.Name), CancellationToken.None);
+        }
+        catch (BackupTargetException)
+        {
+            // The snapshot exists, so the caller must record it. The next run calls SettleManifestsAsync.
+        }
+    }
+
+    /// <summary>Deletes both copies of a manifest. An interruption leaves either a whole snapshot or none.</summary>
+    public async Task DeleteManifestAsync(string name, CancellationToken cancellationToken)
+    {
+        await target.WriteAsync(PendingOf(name), ReadOnlyMemory<byte>.Empty, cancellationToken);
+        await target.DeleteAsync(BackupLayout.ManifestOf(name), cancellationToken);
+        await target.DeleteAsync(BackupLayout.CopyOf(BackupLayout.ManifestOf(name)), cancellationToken);
+        await target.DeleteAsync(PendingOf(name), cancellationToken);
+    }
+
+    /// <summary>Cleans up after interrupted writes and deletions of manifests. Requires the target's lock.</summary>
+    public async Task SettleManifestsAsync(CancellationToken cancellationToken)
+    {
+        foreach (var name in await ListRunsAsync(BackupLayout.Snapshots, BackupLayout.PendingSuffix, cancellationToken))
+        {
+            if (!(await ListSnapshotsAsync(cancellationToken)).Contains(name))
+            {
+                await target.DeleteAsync(BackupLayout.CopyOf(BackupLayout.ManifestOf(name)), cancellationToken);
+            }
+
+            await target.DeleteAsync(PendingOf(name), cancellationToken);
+        }
+    }
 
     /// <summary>Reads the links between timelines. Without a corrupt link, its snapshots are only kept longer.</summary>
     public async Task<TimelineLinks> ReadLinksAsync(CancellationToken cancellationToken)
@@ -191,7 +287,11 @@ internal sealed class BackupRepository(IBackupTarget target)
             cancellationToken
         );
 
-    public async ValueTask WriteChunkAsync(string file, ReadOnlyMemory<byte> rows, CancellationToken cancellationToken)
+    public async ValueTask WriteChunkAsync(
+        MetadataChunk chunk,
+        ReadOnlyMemory<byte> rows,
+        CancellationToken cancellationToken
+    )
     {
         using var bytes = new MemoryStream(rows.Length / 2);
         await using (var compressed = new ZLibStream(bytes, CompressionLevel.Fastest, leaveOpen: true))
@@ -199,32 +299,29 @@ internal sealed class BackupRepository(IBackupTarget target)
             await compressed.WriteAsync(rows, cancellationToken);
         }
 
-        await target.WriteAsync(file, bytes.GetBuffer().AsMemory(0, (int)bytes.Length), cancellationToken);
+        foreach (var file in chunk.Files)
+        {
+            await target.WriteAsync(file, bytes.GetBuffer().AsMemory(0, (int)bytes.Length), cancellationToken);
+        }
     }
 
     /// <summary>
     /// Reads the rows of a chunk, which is one of a snapshot's metadata files. Returns null if the file is missing or corrupt.
     /// </summary>
-    public async ValueTask<List<SnapshotRow>?> FindChunkAsync(MetadataChunk chunk, CancellationToken cancellationToken)
-    {
-        if (await ReadAllAsync(chunk.File, cancellationToken, chunk.Length) is not { } packed)
-        {
-            return null;
-        }
+    public async ValueTask<List<SnapshotRow>?> FindChunkAsync(
+        MetadataChunk chunk,
+        CancellationToken cancellationToken
+    ) => await FindEncodedRowsAsync(chunk, cancellationToken) is { } rows ? RowStream.Read(rows) : null;
 
-        var rows = new byte[chunk.Length];
-        try
-        {
-            await using var compressed = new ZLibStream(new MemoryStream(packed), CompressionMode.Decompress);
-            await compressed.ReadExactlyAsync(rows, cancellationToken);
-        }
-        catch (Exception e) when (e is InvalidDataException or IOException)
-        {
-            return null;
-        }
-
-        return Convert.ToHexStringLower(SHA256.HashData(rows)) == chunk.Hash ? RowStream.Read(rows) : null;
-    }
+    /// <summary>Verifies a chunk like <see cref="FindChunkAsync"/>, but does not decode it.</summary>
+    public ValueTask<byte[]?> FindEncodedRowsAsync(MetadataChunk chunk, CancellationToken cancellationToken) =>
+        Mirrors.FindAsync<byte[]>(
+            chunk.File,
+            chunk.Length,
+            packed => Unpack(chunk, packed),
+            _ => chunk.IsMirrored,
+            cancellationToken
+        );
 
     /// <summary>Streams the rows of the given chunks.</summary>
     /// <exception cref="BackupCorruptException">A chunk is missing or corrupt.</exception>
@@ -244,16 +341,6 @@ internal sealed class BackupRepository(IBackupTarget target)
             }
         }
     }
-
-    /// <summary>Reads the store properties that a snapshot carries. Snapshots of release 0.3.0 and earlier have none.</summary>
-    public async Task<IReadOnlyDictionary<string, string>> ReadPropertiesAsync(
-        SnapshotManifest manifest,
-        CancellationToken cancellationToken
-    ) =>
-        (
-            await ReadRowsAsync(manifest.Metadata.TakeLast(1), cancellationToken).LastOrDefaultAsync(cancellationToken)
-        )?.Properties
-        ?? SnapshotRow.NoProperties;
 
     /// <summary>Reads the index of a pack (a file of object data). Returns null if the pack is truncated or its index is corrupt.</summary>
     public async ValueTask<BackupPackEntry[]?> FindIndexAsync(BackupFile pack, CancellationToken cancellationToken)
@@ -283,7 +370,7 @@ internal sealed class BackupRepository(IBackupTarget target)
             : null;
     }
 
-    /// <summary>Fills a buffer from a pack that an earlier listing returned.</summary>
+    /// <summary>Fills a buffer from a pack that an earlier listing returned. Unreadable blocks become zeros, so verify the checksums.</summary>
     /// <exception cref="BackupTargetException">The pack changed after it was listed. This is not evidence of corruption.</exception>
     public async ValueTask ReadPackAsync(
         string pack,
@@ -292,37 +379,88 @@ internal sealed class BackupRepository(IBackupTarget target)
         CancellationToken cancellationToken
     )
     {
-        if (await target.ReadAsync(pack, offset, buffer, cancellationToken) != buffer.Length)
+        var failures = 0;
+        var ranges = new Queue<(long Start, long End)>([(offset, offset + buffer.Length)]);
+        while (ranges.TryDequeue(out var range))
         {
-            throw new BackupTargetException(
-                $"{pack} in {target.Name} was removed or changed while it was being read, possibly by a prune. Run the command again."
-            );
+            var part = buffer[(int)(range.Start - offset)..(int)(range.End - offset)];
+            try
+            {
+                if (await target.ReadAsync(pack, range.Start, part, cancellationToken) != part.Length)
+                {
+                    throw new BackupTargetException(
+                        $"{pack} in {target.Name} was removed or changed while it was being read, possibly by a prune. Run the command again."
+                    );
+                }
+            }
+            catch (MediaErrorException)
+            {
+                part.Span.Clear();
+                var firstBlock = range.Start / BlockBytes;
+                var lastBlock = (range.End - 1) / BlockBytes;
+                if (++failures <= MaxFailedReads && firstBlock < lastBlock)
+                {
+                    var middle = (firstBlock + lastBlock + 1) / 2 * BlockBytes;
+                    ranges.Enqueue((range.Start, middle));
+                    ranges.Enqueue((middle, range.End));
+                }
+            }
         }
     }
 
-    private async ValueTask<byte[]?> ReadAllAsync(
+    /// <summary>Reads a file without verifying it. Returns null if it is missing or has a media error.</summary>
+    public async ValueTask<byte[]?> ReadAllAsync(
         string file,
         CancellationToken cancellationToken,
-        int expectedBytes = 64 * 1024
+        int expectedBytes = SmallFileBytes
     )
     {
         var bytes = new byte[expectedBytes];
-        for (
-            var length = 0;
-            await target.ReadAsync(file, length, bytes.AsMemory(length), cancellationToken) is { } read;
-
-        )
+        var length = 0;
+        try
         {
-            length += read;
-            if (length < bytes.Length || length >= MaxDocumentBytes)
+            while (await target.ReadAsync(file, length, bytes.AsMemory(length), cancellationToken) is { } read)
             {
-                return bytes[..length];
+                length += read;
+                if (length < bytes.Length || length >= MaxDocumentBytes)
+                {
+                    return bytes[..length];
+                }
+
+                Array.Resize(ref bytes, Math.Min(4 * bytes.Length, MaxDocumentBytes));
             }
 
-            Array.Resize(ref bytes, Math.Min(4 * bytes.Length, MaxDocumentBytes));
+            return null;
+        }
+        catch (MediaErrorException)
+        {
+            return null;
+        }
+    }
+
+    private static string PendingOf(string name) => $"{BackupLayout.Snapshots}/{name}{BackupLayout.PendingSuffix}";
+
+    private static bool IsIntact(SnapshotManifest manifest) =>
+        !manifest.Metadata.IsDefaultOrEmpty
+        && manifest.Metadata.All(chunk =>
+            chunk is { Length: > 0 and <= MaxDocumentBytes } && BackupLayout.IsBackupFile(chunk.File)
+        )
+        && (manifest is { Format: 1, Checksum: null } || manifest.Checksum == manifest.ComputeChecksum());
+
+    private static byte[]? Unpack(MetadataChunk chunk, byte[] packed)
+    {
+        var rows = new byte[chunk.Length];
+        try
+        {
+            using var compressed = new ZLibStream(new MemoryStream(packed), CompressionMode.Decompress);
+            compressed.ReadExactly(rows);
+        }
+        catch (Exception e) when (e is InvalidDataException or IOException)
+        {
+            return null;
         }
 
-        return null;
+        return Convert.ToHexStringLower(SHA256.HashData(rows)) == chunk.Hash ? rows : null;
     }
 
     private static T? TryParse<T>(byte[] bytes, JsonTypeInfo<T> type)

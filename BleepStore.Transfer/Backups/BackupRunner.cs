@@ -3,6 +3,7 @@ using BleepStore.Common;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
+using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Shared;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Content.Writing;
@@ -101,18 +102,16 @@ internal sealed class BackupRunner(
         await RejectOwnBucketAsync(target, cancellationToken);
         await using var targetLock = new BackupLock(repository, time, Jobs);
         await targetLock.AcquireAsync(cancellationToken);
-        await repository.ClaimAsync(metadata.StoreId, cancellationToken);
-        await target.RemoveUnfinishedAsync(
-            file => BackupLayout.IsBackupFile(file) && !file.StartsWith(BackupLayout.Locks, StringComparison.Ordinal),
-            cancellationToken
-        );
+        await PrepareAsync(repository, cancellationToken);
         var latest = (await repository.ListSnapshotsAsync(cancellationToken)).LastOrDefault();
         if (latest is not null && await repository.FindManifestAsync(latest, cancellationToken) is null)
         {
             progress.Report(SnapshotCheck.CorruptFile(BackupLayout.ManifestOf(latest), latest));
         }
 
-        using var catalog = new PackCatalog(repository);
+        var marked = await repository.Marks.ListAsync(cancellationToken);
+        var cache = new CatalogCache(repository);
+        using var catalog = new PackCatalog(repository) { Cache = cache };
         await catalog.LoadAsync(cancellationToken);
         var previous = await FindLatestAsync(target, cancellationToken);
         var parent = new ParentSnapshot(catalog, previous);
@@ -139,34 +138,26 @@ internal sealed class BackupRunner(
 
         progress.Begin("finishing");
         await targetLock.EnsureHeldAsync(cancellationToken);
+        await cache.SaveAsync(catalog, cancellationToken);
         await RequireFilesAsync(catalog, manifest, cancellationToken);
         await repository.WriteManifestAsync(manifest, cancellationToken);
         if (receipt is not null)
         {
             // Record the snapshot in the store's metadata even if the run is canceled. Without this record, the next backup would find an
             // unknown snapshot in the target and conclude that the store was rolled back (see Timelines).
-            await BackupReceipt.SaveAsync(metadata, receipt, manifest, time.GetUtcNow(), CancellationToken.None);
+            await BackupReceipt.SaveAsync(metadata, target, manifest, time.GetUtcNow(), CancellationToken.None);
         }
 
         await AdoptEarlierSnapshotsAsync(repository, timeline, cancellationToken);
         await parent.ReportAsync(progress, cancellationToken);
-        if (settings.Keep is { } keep)
-        {
-            progress.Begin("pruning");
-            await PruneAsync(
-                catalog,
-                targetLock,
-                new RetentionPolicy(keep, manifest.Timeline),
-                progress,
-                cancellationToken
-            );
-        }
+        var retention = settings.Keep is { } keep ? new RetentionPolicy(keep, manifest.Timeline) : null;
+        await new TargetRepair(catalog, targetLock, progress).RunAsync(marked, retention, cancellationToken);
 
         progress.AddLimitation(
             await RootKeyNotice.ForBackupAsync(repository, manifest, previous, RootKeySource, cancellationToken)
         );
 
-        // The snapshot is written anyway, so that the outage of a tier does not leave the other data unprotected.
+        // The snapshot is written anyway, so that the outage of a tier or disk does not leave the other data unprotected.
         return outage is null
             ? manifest
             : throw new BackupTargetException($"Snapshot {manifest.Name} is incomplete. {outage}");
@@ -228,37 +219,17 @@ internal sealed class BackupRunner(
             : Location;
     }
 
-    private static async Task PruneAsync(
-        PackCatalog catalog,
-        BackupLock targetLock,
-        RetentionPolicy policy,
-        CheckRun progress,
-        CancellationToken cancellationToken
-    )
+    /// <summary>Claims a locked target, and cleans up after interrupted runs.</summary>
+    private async Task PrepareAsync(BackupRepository repository, CancellationToken cancellationToken)
     {
-        var unverified = catalog.Packs.Where(pack => pack.IsIntact is null).ToList();
-        var result = await new BackupPruning(catalog, targetLock).RunAsync(policy, cancellationToken);
-        foreach (var name in result.Corrupt)
-        {
-            progress.Report(
-                new Finding(
-                    FindingKind.RecordInconsistent,
-                    ObjectLocation.Unknown,
-                    $"snapshot {name} can no longer be fully restored; run bleepstore backup verify"
-                )
-            );
-        }
-
-        foreach (var pack in unverified.Where(pack => pack.IsIntact == false))
-        {
-            progress.Report(
-                new Finding(
-                    FindingKind.BlobDamaged,
-                    ObjectLocation.Unknown,
-                    $"{pack.File.Name} failed its checksum; run bleepstore backup verify --repair"
-                )
-            );
-        }
+        var old = await ServerFeatures.FindOldServerAsync(metadata, ServerFeatures.MirroredBackups, cancellationToken);
+        await repository.ClaimAsync(metadata.StoreId, mayUpgrade: old is null, cancellationToken);
+        await repository.Target.RemoveUnfinishedAsync(
+            file => BackupLayout.IsBackupFile(file) && !file.StartsWith(BackupLayout.Locks, StringComparison.Ordinal),
+            cancellationToken
+        );
+        await repository.SettleManifestsAsync(cancellationToken);
+        repository.Mirrors.Mode = MirrorMode.Repair;
     }
 
     // Verifies that the snapshot's files still exist. A run can take hours, and the lock does not stop cleanup scripts or lifecycle rules
@@ -272,11 +243,11 @@ internal sealed class BackupRunner(
         var repository = catalog.Repository;
         var missing = catalog
             .Packs.Select(pack => pack.File.Name)
-            .Concat(manifest.Metadata.Select(chunk => chunk.File))
+            .Concat(manifest.Metadata.SelectMany(chunk => chunk.Files))
             .ToHashSet();
         var stored = repository
             .ListAsync(BackupLayout.Packs, cancellationToken)
-            .Concat(repository.ListAsync(BackupLayout.Metadata, cancellationToken));
+            .Concat(repository.ListMirroredAsync(BackupLayout.Metadata, cancellationToken));
         await foreach (var file in stored)
         {
             missing.Remove(file.Name);
@@ -290,7 +261,7 @@ internal sealed class BackupRunner(
         }
     }
 
-    private async Task<(SnapshotManifest Manifest, string? TierOutage)> CopyAsync(
+    private async Task<(SnapshotManifest Manifest, string? Outage)> CopyAsync(
         PackCatalog catalog,
         ParentSnapshot parent,
         string run,
@@ -324,13 +295,13 @@ internal sealed class BackupRunner(
             new BandwidthLimiter(settings.BytesPerSecond, time)
         );
         await copier.CopyAsync(progress, cancellationToken);
-        return (
-            manifest with
-            {
-                Damaged = progress.GetTotals().Damaged - damagedBefore + copier.Postponed,
-            },
-            copier.DescribeOutage()
-        );
+        manifest = manifest with { Damaged = progress.GetTotals().Damaged - damagedBefore + copier.Postponed };
+        if (manifest.Damaged == 0)
+        {
+            await writer.Usage.SaveAsync(manifest, cancellationToken);
+        }
+
+        return (manifest, copier.DescribeOutage());
     }
 
     private async Task<SnapshotManifest> TakeAsync(

@@ -12,6 +12,7 @@ internal sealed partial class BackupSchedule(
     BackupJobs jobs,
     BackupRunner work,
     BackupStatus status,
+    BackupDamage damage,
     BackupOptions options,
     Func<IBackupTarget> openTarget,
     Heartbeat heartbeat,
@@ -66,6 +67,8 @@ internal sealed partial class BackupSchedule(
         if (await work.FindLatestAsync(target, cancellationToken) is { } latest)
         {
             status.RecordExisting(latest);
+            await damage.ReadAsync(target, cancellationToken);
+            await jobs.CheckReplacementAsync(target, latest, cancellationToken);
 
             // If the clock was wrong during a backup, that snapshot can be dated in the future. Use the absolute value of its age, so that
             // a date far in the future does not postpone backups.

@@ -1,19 +1,23 @@
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata.Records;
+using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Transfer.Backups;
 
 /// <summary>Reads all data that the snapshots need. For each snapshot, reports the objects that cannot be restored.</summary>
 internal sealed class BackupVerification(BackupRepository repository)
 {
-    /// <summary>Verifies every snapshot. Never deletes or replaces backup data.</summary>
-    /// <param name="mayRepair">True to mark corrupt packs (files of object data), so that the next backup copies their data again.</param>
-    public async Task RunAsync(bool mayRepair, CheckRun progress, CancellationToken cancellationToken)
+    /// <summary>Verifies every snapshot, and marks the damage for the status and the next backup. Never deletes or replaces backup data.</summary>
+    /// <param name="mustRemember">True to fail if the marks cannot be written.</param>
+    public async Task RunAsync(bool mustRemember, CheckRun progress, CancellationToken cancellationToken)
     {
+        repository.Mirrors.Mode = MirrorMode.Verify;
+
         // List the snapshots before loading the pack catalog. Otherwise, a concurrent backup could add a snapshot whose packs are not
         // in the catalog.
         progress.Begin("metadata");
         var names = await repository.ListSnapshotsAsync(cancellationToken);
+        var marked = await repository.Marks.ListAsync(cancellationToken);
         using var catalog = new PackCatalog(repository);
         await catalog.LoadAsync(cancellationToken);
         using var lost = new BackupBlobSet();
@@ -27,31 +31,103 @@ internal sealed class BackupVerification(BackupRepository repository)
             progress,
             cancellationToken
         );
+        var damaged = new HashSet<string>();
         foreach (var name in names)
         {
             progress.Begin($"snapshot {name}");
-            if (await repository.FindManifestAsync(name, cancellationToken) is { } manifest)
+            if (await HasDamageAsync(name, lost, progress, cancellationToken))
             {
-                await SnapshotCheck.RunAsync(
-                    repository,
-                    manifest,
-                    blob => !lost.Contains(blob),
-                    progress.Report,
-                    cancellationToken
-                );
-            }
-            else
-            {
-                progress.Report(SnapshotCheck.CorruptFile(BackupLayout.ManifestOf(name), name));
+                damaged.Add(name);
             }
         }
 
-        var (kind, remark) =
-            progress.GetTotals().Damaged > 0
-                ? (FindingKind.BlobDamaged, "")
-                : (FindingKind.BlobOrphan, "; no snapshot needs it");
+        ReportFiles(catalog, progress);
+        if (catalog.Packs.Any(pack => catalog.ListSalvaged(pack).Count > 0))
+        {
+            damaged.UnionWith(names.TakeLast(1));
+        }
+
+        if (progress.GetTotals().Damaged > 0)
+        {
+            await VerifyRemainingPacksAsync(catalog, lost, cancellationToken);
+        }
+
+        await repository.RequirePresentAsync(cancellationToken);
+        try
+        {
+            await catalog.MarkCorruptPacksAsync(cancellationToken);
+            await UpdateMarksAsync(damaged, marked, cancellationToken);
+            if (damaged.Count > 0)
+            {
+                progress.AddLimitation("the damage is recorded in the target, and the next backup repairs what it can");
+            }
+        }
+        catch (BackupTargetException e) when (!mustRemember)
+        {
+            progress.AddLimitation(
+                "the result could not be recorded, so the status and later backups do not know it. "
+                    + $"Run 'bleepstore backup verify --repair' with write access. {e.Message}"
+            );
+        }
+    }
+
+    private async Task UpdateMarksAsync(
+        HashSet<string> damaged,
+        List<string> marked,
+        CancellationToken cancellationToken
+    )
+    {
+        // A prune may have removed snapshots in the meantime.
+        foreach (var name in damaged.Except(marked).Intersect(await repository.ListSnapshotsAsync(cancellationToken)))
+        {
+            await repository.Marks.AddAsync(name, cancellationToken);
+        }
+
+        foreach (var name in marked.Except(damaged))
+        {
+            await repository.Marks.RemoveAsync(name, cancellationToken);
+        }
+    }
+
+    /// <summary>Reports what a snapshot lacks. Returns true if it was damaged after it was written.</summary>
+    private async Task<bool> HasDamageAsync(
+        string name,
+        BackupBlobSet lost,
+        CheckRun progress,
+        CancellationToken cancellationToken
+    )
+    {
+        var file = BackupLayout.ManifestOf(name);
+        if (await repository.FindManifestAsync(name, cancellationToken) is not { } manifest)
+        {
+            progress.Report(SnapshotCheck.CorruptFile(file, name));
+            return true;
+        }
+
+        var lostBlobs = 0L;
+        var hasLostRows = false;
+        await SnapshotCheck.RunAsync(repository, manifest, blob => !lost.Contains(blob), Report, cancellationToken);
+        return hasLostRows
+            || lostBlobs > manifest.Damaged
+            || manifest.Metadata.Select(chunk => chunk.File).Append(file).Any(repository.Mirrors.HasDamagedCopy);
+
+        void Report(Finding finding)
+        {
+            lostBlobs += finding.IsDataError ? 1 : 0;
+            hasLostRows |= !finding.IsDataError;
+            progress.Report(finding);
+        }
+    }
+
+    private void ReportFiles(PackCatalog catalog, CheckRun progress)
+    {
+        var hasLosses = progress.GetTotals().Damaged > 0;
         foreach (var pack in catalog.Packs.Where(pack => !pack.HasIndex))
         {
+            var (kind, remark) =
+                hasLosses || catalog.ListSalvaged(pack).Count > 0
+                    ? (FindingKind.BlobDamaged, "")
+                    : (FindingKind.BlobOrphan, "; no snapshot needs it");
             progress.Report(
                 new Finding(
                     kind,
@@ -61,13 +137,18 @@ internal sealed class BackupVerification(BackupRepository repository)
             );
         }
 
-        if (mayRepair)
+        foreach (var file in repository.Mirrors.Damaged)
         {
-            await RepairAsync(catalog, lost, cancellationToken);
+            var detail = $"{file} is missing or corrupt, but its other copy is intact";
+            progress.Report(new Finding(FindingKind.RecordInconsistent, ObjectLocation.Unknown, detail));
         }
     }
 
-    private static async Task RepairAsync(PackCatalog catalog, BackupBlobSet lost, CancellationToken cancellationToken)
+    private static async Task VerifyRemainingPacksAsync(
+        PackCatalog catalog,
+        BackupBlobSet lost,
+        CancellationToken cancellationToken
+    )
     {
         // PackScan stops reading a blob at its first corrupt piece, so the packs that hold the blob's later pieces may not have been read.
         // Verify those packs now.
@@ -80,8 +161,6 @@ internal sealed class BackupVerification(BackupRepository repository)
         {
             await catalog.VerifyAsync(pack, buffer, cancellationToken);
         }
-
-        await catalog.MarkCorruptPacksAsync(cancellationToken);
     }
 
     private async Task CollectBlobsAsync(BackupBlobSet blobs, CheckRun progress, CancellationToken cancellationToken)

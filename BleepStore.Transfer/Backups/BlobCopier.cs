@@ -8,6 +8,7 @@ using BleepStore.Metadata.Snapshots;
 using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
+using BleepStore.Storage.Pool;
 using BleepStore.Storage.Tiers;
 using BleepStore.Transfer.Backups.Targets;
 
@@ -15,7 +16,7 @@ namespace BleepStore.Transfer.Backups;
 
 /// <summary>
 /// Copies the blobs that are not yet in the backup target. Large blobs are split into pieces, and the pieces of many blobs are combined
-/// into files called packs. Unreadable blobs are reported and skipped.
+/// into files called packs. Damaged blobs are reported and skipped. Any other failed read postpones its blob.
 /// </summary>
 internal sealed class BlobCopier(
     PackCatalog catalog,
@@ -29,6 +30,7 @@ internal sealed class BlobCopier(
 {
     private const int ConcurrentPacks = 4;
 
+    private readonly Lock _lock = new();
     private readonly ConcurrentBag<BackupPack> _idle = [];
     private readonly ConcurrentDictionary<UInt128, int> _piecesLeft = [];
     private readonly ConcurrentDictionary<string, string> _outages = [];
@@ -36,7 +38,7 @@ internal sealed class BlobCopier(
     private readonly BlobIdSet _postponed = new();
     private int _packs;
 
-    /// <summary>The number of blobs that were not copied because their tier was unavailable.</summary>
+    /// <summary>The number of blobs that were not copied because of an outage.</summary>
     public long Postponed => _postponed.Count;
 
     /// <summary>Copies each blob in <see cref="SnapshotWriter.Missing"/> and removes it from that set.</summary>
@@ -59,11 +61,18 @@ internal sealed class BlobCopier(
     }
 
     /// <summary>Explains <see cref="Postponed"/>, or returns null if it is 0.</summary>
-    public string? DescribeOutage() =>
-        _outages.IsEmpty
-            ? null
+    public string? DescribeOutage()
+    {
+        if (Postponed == 0)
+        {
+            return null;
+        }
+
+        return _outages.IsEmpty
+            ? $"{Postponed} objects and parts could not be read from the store. The next backup tries again."
             : $"{Postponed} objects and parts were not copied, because tier {string.Join(" and ", _outages.Keys.Order(StringComparer.Ordinal))} "
                 + $"is unavailable. The next backup copies them. {_outages.Values.First()}";
+    }
 
     /// <summary>Groups the pieces into batches that each fit in one pack.</summary>
     private async IAsyncEnumerable<List<Piece>> BatchesAsync(
@@ -135,9 +144,11 @@ internal sealed class BlobCopier(
         if (pack.Entries.Count > 0)
         {
             var name = $"{BackupLayout.Packs}/{run}/{Interlocked.Increment(ref _packs):x8}";
-            var content = pack.Finish();
-            await catalog.Repository.Target.WriteAsync(name, content, cancellationToken);
-            catalog.Add(new BackupFile(name, content.Length), pack.Entries);
+            var written = await catalog.WriteAsync(name, pack, cancellationToken);
+            lock (_lock)
+            {
+                snapshot.Usage.AddPack(written);
+            }
         }
 
         foreach (var piece in batch)
@@ -205,25 +216,34 @@ internal sealed class BlobCopier(
                 );
             }
 
-            if (_damaged.Add(blob.Id))
-            {
-                var kind =
-                    e is not BlobCorruptException corruption ? FindingKind.BlobUnreadable
-                    : corruption.IsAbsent ? FindingKind.BlobMissing
-                    : FindingKind.BlobDamaged;
-                progress.Report(
-                    new Finding(
-                        kind,
-                        SnapshotCheck.GetLocation(row, snapshot.Buckets),
-                        (e as BlobCorruptException)?.Detail ?? e.Message,
-                        blob.Id
-                    )
-                );
-            }
+            await ReportAsync(piece, e, progress, cancellationToken);
         }
 
         progress.CountBytes(length);
         await throttle.WaitAsync(length, cancellationToken);
+    }
+
+    private async Task ReportAsync(Piece piece, Exception error, CheckRun progress, CancellationToken cancellationToken)
+    {
+        var blob = ContentWriter.ToBlob(piece.Segment);
+        var (kind, detail) = error switch
+        {
+            BlobCorruptException { IsAbsent: true } missing => (FindingKind.BlobMissing, missing.Detail),
+            BlobCorruptException corrupt => (FindingKind.BlobDamaged, corrupt.Detail),
+            _ => (FindingKind.BlobUnreadable, error.Message),
+        };
+        var isDamage =
+            error is BlobCorruptException
+            || (
+                piece.Segment.Tier is null
+                && storage.Primary() is PoolObjectStorage pool
+                && await StorageOutage.IsLostAsync(pool, blob, cancellationToken)
+            );
+        if ((isDamage ? _damaged : _postponed).Add(blob.Id))
+        {
+            var location = SnapshotCheck.GetLocation(piece.Row, snapshot.Buckets);
+            progress.Report(new Finding(kind, location, detail, blob.Id) { IsOutage = !isDamage });
+        }
     }
 
     /// <summary>A range of a blob.</summary>

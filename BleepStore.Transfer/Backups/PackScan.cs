@@ -49,7 +49,8 @@ internal static class PackScan
             }
 
             var buffer = buffers.TryTake(out var idle) ? idle : new byte[BackupPack.MaxSize];
-            await catalog.Repository.ReadPackAsync(pack.File.Name, 0, buffer.AsMemory(0, (int)pack.File.Length), token);
+            var length = (int)Math.Min(pack.File.Length, buffer.Length);
+            await catalog.Repository.ReadPackAsync(pack.File.Name, 0, buffer.AsMemory(0, length), token);
             await Parallel.ForEachAsync(
                 blobs,
                 new ParallelOptions { MaxDegreeOfParallelism = ConcurrentBlobsPerPack, CancellationToken = token },

@@ -26,11 +26,21 @@ internal sealed class ParentSnapshot(PackCatalog catalog, SnapshotManifest? mani
             return;
         }
 
+        var hasAllBlobs = await PackUsage.FindAsync(catalog, manifest, cancellationToken) is not null;
         foreach (var chunk in manifest.Metadata)
         {
-            var rows = await catalog.Repository.FindChunkAsync(chunk, cancellationToken);
+            var rows = await catalog.Repository.FindEncodedRowsAsync(chunk, cancellationToken);
             Chunks[chunk.Hash] = (chunk, rows is not null);
-            _lost += rows?.Sum(row => SnapshotCheck.FindLost(row, manifest.Format, catalog.Contains).Count()) ?? 1;
+            if (rows is null)
+            {
+                _lost++;
+            }
+            else if (!hasAllBlobs)
+            {
+                _lost += RowStream
+                    .Read(rows)
+                    .Sum(row => SnapshotCheck.FindLost(row, manifest.Format, catalog.Contains).Count());
+            }
         }
     }
 
@@ -53,7 +63,13 @@ internal sealed class ParentSnapshot(PackCatalog catalog, SnapshotManifest? mani
             progress.Report,
             cancellationToken
         );
-        if (_lost - (progress.GetTotals().Damaged - before) is > 0 and var repaired)
+        var stillLost = progress.GetTotals().Damaged - before;
+        if (stillLost > manifest.Damaged)
+        {
+            await catalog.Repository.Marks.AddAsync(manifest.Name, cancellationToken);
+        }
+
+        if (_lost - stillLost is > 0 and var repaired)
         {
             var detail =
                 $"{repaired} blobs or metadata chunks of snapshot {manifest.Name} were missing or corrupt in the target and were copied again";

@@ -12,13 +12,15 @@ namespace BleepStore.Transfer.Backups;
 internal sealed record RetentionPolicy(int Keep, string? Timeline = null, bool MergeTimelines = false);
 
 /// <summary>
-/// Decides which snapshots can be removed and which files the remaining snapshots need, without changing the target. A snapshot is removed
+/// Decides which snapshots can be removed and which files the remaining snapshots need, without deleting anything. A snapshot is removed
 /// only if enough newer snapshots are complete: their metadata is intact and all their blobs are present.
 /// </summary>
-internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
+/// <param name="savesUsage">True to save each <see cref="PackUsage"/> that has to be rebuilt. Requires the target's lock.</param>
+internal sealed class RetentionPlan(PackCatalog catalog, bool savesUsage)
 {
     private readonly Dictionary<(MetadataChunk, int Format), bool> _completeChunks = [];
     private readonly Dictionary<string, (string? Id, bool IsIncluded)> _rootKeys = [];
+    private readonly HashSet<string> _marked = [];
     private byte[]? _buffer;
 
     public List<string> Removed { get; } = [];
@@ -37,7 +39,10 @@ internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
 
     public HashSet<string> NeededChunks { get; } = [];
 
-    public BackupBlobSet NeededBlobs { get; } = new();
+    /// <summary>The size of each metadata file in the target.</summary>
+    public Dictionary<string, long> StoredChunks { get; } = [];
+
+    public PackUsage NeededEntries { get; } = new(catalog);
 
     /// <summary>
     /// False if a kept snapshot has unreadable metadata. That snapshot could reference any file, so no data file may be deleted.
@@ -54,6 +59,12 @@ internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
     )
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(policy.Keep, 1, nameof(policy));
+        _marked.UnionWith(await catalog.Repository.Marks.ListAsync(cancellationToken));
+        await foreach (var file in catalog.Repository.ListMirroredAsync(BackupLayout.Metadata, cancellationToken))
+        {
+            StoredChunks[file.Name] = file.Length;
+        }
+
         foreach (var timeline in await GroupAsync(names, policy, cancellationToken))
         {
             TimelineCount++;
@@ -70,10 +81,15 @@ internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
 
                 var manifest = await catalog.Repository.FindManifestAsync(name, cancellationToken);
                 KnowsAllReferences &= manifest is not null;
+                NeededChunks.UnionWith(manifest?.Metadata.Select(chunk => chunk.File) ?? []);
+                var replacesOlder = wanted == 1 && name != oldest;
                 if (
                     manifest is not null
-                    && await KeepAsync(manifest, cancellationToken)
-                    && (wanted != 1 || name == oldest || await VerifyNewDataAsync(manifest, oldest, cancellationToken))
+                    && await (
+                        replacesOlder
+                            ? VerifyAsync(manifest, oldest, cancellationToken)
+                            : KeepAsync(manifest, cancellationToken)
+                    )
                 )
                 {
                     if (wanted == 0)
@@ -93,8 +109,6 @@ internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
             }
         }
     }
-
-    public void Dispose() => NeededBlobs.Dispose();
 
     private async Task<ILookup<string, string>> GroupAsync(
         IReadOnlyList<string> names,
@@ -148,56 +162,79 @@ internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
     /// <summary>Records what a snapshot references. Returns true if all of it is present.</summary>
     private async Task<bool> KeepAsync(SnapshotManifest manifest, CancellationToken cancellationToken)
     {
-        foreach (var chunk in manifest.Metadata.Where(chunk => !_completeChunks.ContainsKey((chunk, manifest.Format))))
+        var saved = await PackUsage.FindAsync(catalog, manifest, cancellationToken);
+        if (saved is not null && !_marked.Contains(manifest.Name) && manifest.Metadata.All(HasBothCopies))
         {
-            var rows = await catalog.Repository.FindChunkAsync(chunk, cancellationToken);
-            KnowsAllReferences &= rows is not null;
-            NeededChunks.Add(chunk.File);
-            _completeChunks[(chunk, manifest.Format)] =
-                rows?.Sum(row => SnapshotCheck.FindLost(row, manifest.Format, Keep).Count()) == 0;
+            NeededEntries.UnionWith(saved);
+            return true;
         }
 
-        return manifest.Metadata.All(chunk => _completeChunks[(chunk, manifest.Format)]);
-
-        bool Keep(BackupBlob blob)
+        var rebuildsUsage = savesUsage && manifest.IsMirrored && !IsKnownIncomplete(manifest);
+        var usage = await ReadUsageAsync(manifest, skipsKnownChunks: !rebuildsUsage, cancellationToken);
+        if (usage is not null && rebuildsUsage)
         {
-            NeededBlobs.Add(blob);
-            return catalog.Contains(blob);
+            await usage.SaveAsync(manifest, cancellationToken);
         }
+
+        return usage is not null;
     }
 
-    /// <summary>
-    /// Checks that the data of a kept snapshot is intact, before all earlier snapshots are removed. Reads only the packs (files of object
-    /// data) written after <paramref name="oldest"/>, the oldest snapshot to be removed. The earlier snapshots use the older packs too. If
-    /// one of those packs were corrupt, keeping the earlier snapshots would not save its data.
-    /// </summary>
-    private async Task<bool> VerifyNewDataAsync(
+    private bool HasBothCopies(MetadataChunk chunk) =>
+        StoredChunks.TryGetValue(chunk.File, out var length)
+        && length > 0
+        && length == StoredChunks.GetValueOrDefault(BackupLayout.CopyOf(chunk.File));
+
+    private bool IsKnownIncomplete(SnapshotManifest manifest) =>
+        manifest.Metadata.Any(chunk => !_completeChunks.GetValueOrDefault((chunk, manifest.Format), true));
+
+    /// <summary>Records and returns what the rows of a snapshot reference. Returns null if any of it is missing.</summary>
+    /// <param name="skipsKnownChunks">True to omit the chunks that were read for another snapshot.</param>
+    private async Task<PackUsage?> ReadUsageAsync(
         SnapshotManifest manifest,
-        string oldest,
+        bool skipsKnownChunks,
         CancellationToken cancellationToken
     )
     {
-        await foreach (var row in catalog.Repository.ReadRowsAsync(manifest.Metadata, cancellationToken))
+        var usage = new PackUsage(catalog);
+        foreach (var chunk in manifest.Metadata)
         {
-            foreach (var blob in BackupBlob.AllOf(row, manifest.Format))
+            if (skipsKnownChunks && _completeChunks.ContainsKey((chunk, manifest.Format)))
             {
-                var packs = blob.Ranges.SelectMany(range => catalog.Find(blob.Key, range)).Select(piece => piece.Pack);
-                foreach (
-                    var pack in packs.Where(pack =>
-                        pack.IsIntact is null && BackupLayout.IsNewerThan(pack.File.Name, oldest)
-                    )
-                )
-                {
-                    await catalog.VerifyAsync(pack, _buffer ??= new byte[BackupPack.MaxSize], cancellationToken);
-                }
-
-                if (!catalog.Contains(blob))
-                {
-                    return false;
-                }
+                continue;
             }
+
+            var rows = await catalog.Repository.FindChunkAsync(chunk, cancellationToken);
+            KnowsAllReferences &= rows is not null;
+            _completeChunks[(chunk, manifest.Format)] =
+                rows?.Sum(row => SnapshotCheck.FindLost(row, manifest.Format, usage.Add).Count()) == 0;
         }
 
-        return true;
+        NeededEntries.UnionWith(usage);
+        return IsKnownIncomplete(manifest) ? null : usage;
+    }
+
+    /// <summary>
+    /// Keeps a snapshot and verifies its rows and data, before all earlier snapshots are removed. Reads only the packs (files of object
+    /// data) written after <paramref name="oldest"/>, the oldest snapshot to be removed. The earlier snapshots use the older packs too. If
+    /// one of those packs were corrupt, keeping the earlier snapshots would not save its data.
+    /// </summary>
+    private async Task<bool> VerifyAsync(SnapshotManifest manifest, string oldest, CancellationToken cancellationToken)
+    {
+        if (await ReadUsageAsync(manifest, IsKnownIncomplete(manifest), cancellationToken) is not { } usage)
+        {
+            return false;
+        }
+
+        foreach (
+            var pack in usage.Packs.Where(pack =>
+                pack.IsIntact is null && BackupLayout.IsNewerThan(pack.File.Name, oldest)
+            )
+        )
+        {
+            await catalog.VerifyAsync(pack, _buffer ??= new byte[BackupPack.MaxSize], cancellationToken);
+        }
+
+        // A corrupt piece may have another copy.
+        return usage.IsIntact || await ReadUsageAsync(manifest, skipsKnownChunks: false, cancellationToken) is not null;
     }
 }

@@ -78,7 +78,7 @@ internal static class SnapshotCheck
         new(
             FindingKind.RecordInconsistent,
             ObjectLocation.Unknown,
-            $"{file} is missing or corrupt, so snapshot {snapshot} cannot be restored"
+            $"{file} is missing or corrupt, so snapshot {snapshot} cannot be fully restored"
         );
 
     /// <summary>Identifies the object or part in a row.</summary>

@@ -14,7 +14,10 @@ internal sealed record SnapshotManifest
     /// <summary>
     /// The format of a snapshot that has moved or tiered data. An older release would compute other keys for that data, and prune it.
     /// </summary>
-    public const int CurrentFormat = 3;
+    public const int TieredFormat = 3;
+
+    /// <summary>Stores the manifest and each chunk twice. An older release would prune a snapshot that has lost its first manifest.</summary>
+    public const int CurrentFormat = 4;
 
     public int Format { get; init; } = PlainFormat;
 
@@ -64,6 +67,9 @@ internal sealed record SnapshotManifest
     [JsonIgnore]
     public string Timeline => Source?.Timeline ?? Timelines.First;
 
+    [JsonIgnore]
+    public bool IsMirrored => Format > TieredFormat;
+
     public string ComputeChecksum() =>
         Convert.ToHexStringLower(
             SHA256.HashData(
@@ -94,11 +100,30 @@ internal sealed record SnapshotSource(
 /// <summary>A compressed file of metadata rows. Later snapshots reuse the file if its rows have not changed.</summary>
 /// <param name="Hash">The SHA-256 of the uncompressed rows, in hex.</param>
 /// <param name="Length">The uncompressed size in bytes.</param>
-/// <param name="Contents">Null before format 4.</param>
-internal sealed record MetadataChunk(string File, string Hash, int Length, ChunkContents? Contents = null);
+internal sealed record MetadataChunk(string File, string Hash, int Length)
+{
+    /// <summary>True if the format of its snapshot stores the file twice.</summary>
+    [JsonIgnore]
+    public bool IsMirrored { get; init; }
+
+    [JsonIgnore]
+    public IEnumerable<string> Files => IsMirrored ? [File, BackupLayout.CopyOf(File)] : [File];
+}
 
 /// <summary>Records which store a backup target belongs to.</summary>
-internal sealed record BackupIdentity(int Format, string StoreId);
+internal sealed record BackupIdentity(int Format, string StoreId)
+{
+    // Earlier releases ignore this file's format, but reject another store ID and print it.
+    private const string NewerFormatSuffix = " in a newer format (upgrade BleepStore)";
+
+    [JsonIgnore]
+    public string Owner => StoreId.Replace(NewerFormatSuffix, "", StringComparison.Ordinal);
+
+    public static BackupIdentity Of(string storeId, bool isMirrored) =>
+        isMirrored
+            ? new(SnapshotManifest.CurrentFormat, storeId + NewerFormatSuffix)
+            : new(SnapshotManifest.PlainFormat, storeId);
+}
 
 /// <summary>
 /// JSON serialization for backup files. Lines end in LF on every platform, because line endings affect the manifest checksum.

@@ -46,8 +46,12 @@ internal sealed class SnapshotWriter(PackCatalog catalog, string run, ParentSnap
 
     public long MissingBytes { get; private set; }
 
-    /// <summary>The oldest <see cref="SnapshotManifest.Format"/> that can hold the rows.</summary>
-    public int Format { get; private set; } = SnapshotManifest.PlainFormat;
+    /// <summary>The current format or, during a rolling upgrade, the oldest that can hold the rows.</summary>
+    public int Format { get; private set; } =
+        catalog.Repository.IsMirrored ? SnapshotManifest.CurrentFormat : SnapshotManifest.PlainFormat;
+
+    /// <summary>The pack entries that the rows use. <see cref="BlobCopier"/> adds those that it writes.</summary>
+    public PackUsage Usage { get; } = new(catalog);
 
     /// <inheritdoc cref="SnapshotManifest.TierBytes"/>
     public Dictionary<string, long>? TierBytes { get; private set; }
@@ -130,7 +134,7 @@ internal sealed class SnapshotWriter(PackCatalog catalog, string run, ParentSnap
 
         foreach (var segment in row.Segments.Where(segment => segment.OriginId is not null || segment.Tier is not null))
         {
-            Format = SnapshotManifest.CurrentFormat;
+            Format = Math.Max(Format, SnapshotManifest.TieredFormat);
             if (segment.Tier is { } tier)
             {
                 TierBytes ??= [];
@@ -138,9 +142,7 @@ internal sealed class SnapshotWriter(PackCatalog catalog, string run, ParentSnap
             }
         }
 
-        foreach (
-            var blob in BackupBlob.AllOf(row, SnapshotManifest.CurrentFormat).Where(blob => !catalog.Contains(blob))
-        )
+        foreach (var blob in BackupBlob.AllOf(row, SnapshotManifest.CurrentFormat).Where(blob => !Usage.Add(blob)))
         {
             Missing.Add(blob.Id);
             MissingBytes += blob.Length;
@@ -175,9 +177,10 @@ internal sealed class SnapshotWriter(PackCatalog catalog, string run, ParentSnap
             hash,
             (new MetadataChunk($"{BackupLayout.Metadata}/{run}/{_chunks.Count:x8}", hash, _rows.Length), false)
         );
-        if (!isIntact)
+        if (!isIntact || chunk.IsMirrored != catalog.Repository.IsMirrored)
         {
-            _writes.Enqueue(WriteChunkAsync(chunk.File, _rows.Written.ToArray(), cancellationToken));
+            chunk = chunk with { IsMirrored = catalog.Repository.IsMirrored };
+            _writes.Enqueue(WriteChunkAsync(chunk, _rows.Written.ToArray(), cancellationToken));
         }
 
         _chunks.Add(chunk);
@@ -194,9 +197,9 @@ internal sealed class SnapshotWriter(PackCatalog catalog, string run, ParentSnap
         }
     }
 
-    private Task WriteChunkAsync(string file, byte[] rows, CancellationToken cancellationToken) =>
+    private Task WriteChunkAsync(MetadataChunk chunk, byte[] rows, CancellationToken cancellationToken) =>
         Task.Run(
-            async () => await catalog.Repository.WriteChunkAsync(file, rows, cancellationToken),
+            async () => await catalog.Repository.WriteChunkAsync(chunk, rows, cancellationToken),
             cancellationToken
         );
 }

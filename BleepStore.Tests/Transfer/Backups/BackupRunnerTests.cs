@@ -164,7 +164,7 @@ public sealed class BackupRunnerTests : BackupTest
         await PutAsync("a", 20_000);
         await BackUpAsync(target: target);
         var run = new CheckRun("verify", TimeProvider.System.GetUtcNow());
-        await new BackupVerification(new BackupRepository(target)).RunAsync(mayRepair: false, run, Token);
+        await new BackupVerification(new BackupRepository(target)).RunAsync(mustRemember: false, run, Token);
         run.Findings().ShouldBeEmpty();
         run.GetTotals().Blobs.ShouldBe(1);
     }

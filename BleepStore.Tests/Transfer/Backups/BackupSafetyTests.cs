@@ -104,6 +104,7 @@ public sealed class BackupSafetyTests : BackupTest
             .UTF8.GetString(Target.Files[file])
             .Replace("\"objects\": 1", "\"objects\": 3", StringComparison.Ordinal);
         await Target.WriteAsync(file, Encoding.UTF8.GetBytes(edited), Token);
+        await Target.DeleteAsync(BackupLayout.CopyOf(file), Token);
         (await ReadAllAsync(mayRepair: false)).Findings().ShouldHaveSingleItem().Detail.ShouldContain(file);
         await BackUpAsync(new BackupSettings(Keep: 1), findings: 1);
         await VerifyAsync(snapshots: 1);
@@ -187,7 +188,7 @@ public sealed class BackupSafetyTests : BackupTest
     {
         await PutAsync("a");
         await BackUpAsync(location: "production");
-        var production = Target.Files.Keys.ToArray();
+        var production = Target.Files.Keys.Except(FilesIn("catalog")).ToArray();
         await PutAsync("a", seed: 2);
         await BackUpAsync(new BackupSettings(Keep: 1), location: "staging");
         await BackUpAsync(new BackupSettings(Keep: 1), location: "staging");
@@ -391,6 +392,7 @@ public sealed class BackupSafetyTests : BackupTest
 
     private async Task CorruptAsync(string file, string fault)
     {
+        await Target.DeleteAsync(BackupLayout.CopyOf(file), Token);
         var content = Target.Files[file];
         if (fault == "flip")
         {

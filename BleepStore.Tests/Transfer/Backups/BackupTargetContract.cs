@@ -69,7 +69,8 @@ public abstract class BackupTargetContract : IAsyncLifetime
         var files = new List<BackupFile>();
         await foreach (var file in Target.ListAsync(folder, Token))
         {
-            files.Add(file);
+            file.Version.ShouldNotBeEmpty();
+            files.Add(file with { Version = "" });
         }
 
         return files;

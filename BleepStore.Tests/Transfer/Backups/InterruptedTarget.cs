@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Tests.Transfer.Backups;
@@ -18,6 +19,9 @@ internal sealed class InterruptedTarget : IBackupTarget
     /// <summary>Called with the file name and offset before each read.</summary>
     public Func<string, long, Task>? Reading { get; set; }
 
+    /// <summary>Reads that include one of these bytes fail with a media error, until the file is replaced.</summary>
+    public Dictionary<string, long> BadBytes { get; } = [];
+
     /// <summary>Fails every write and delete after the given number.</summary>
     public void FailAfter(int writes) => _writesLeft = writes;
 
@@ -27,6 +31,7 @@ internal sealed class InterruptedTarget : IBackupTarget
         lock (_files)
         {
             Spend();
+            BadBytes.Remove(name);
             _files[name] = content.ToArray();
         }
     }
@@ -47,6 +52,11 @@ internal sealed class InterruptedTarget : IBackupTarget
             }
 
             var count = (int)Math.Min(buffer.Length, content.Length - offset);
+            if (BadBytes.TryGetValue(name, out var bad) && bad >= offset && bad < offset + count)
+            {
+                throw new MediaErrorException("Injected media error.");
+            }
+
             content.AsMemory((int)offset, count).CopyTo(buffer);
             return count;
         }
@@ -54,7 +64,7 @@ internal sealed class InterruptedTarget : IBackupTarget
 
     public async IAsyncEnumerable<BackupFile> ListAsync(
         string folder,
-        [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellationToken
+        [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
         await Task.Yield();
@@ -65,7 +75,11 @@ internal sealed class InterruptedTarget : IBackupTarget
             [
                 .. _files
                     .Where(file => file.Key.StartsWith(folder + "/", StringComparison.Ordinal))
-                    .Select(file => new BackupFile(file.Key, file.Value.Length)),
+                    .Select(file => new BackupFile(
+                        file.Key,
+                        file.Value.Length,
+                        $"{RuntimeHelpers.GetHashCode(file.Value)}"
+                    )),
             ];
         }
 

@@ -1,5 +1,7 @@
+using System.IO.Enumeration;
 using System.Runtime.CompilerServices;
 using BleepStore.Common;
+using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Transfer.Backups.Targets;
@@ -27,17 +29,7 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
     public ValueTask RemoveUnfinishedAsync(Func<string, bool> isOwn, CancellationToken cancellationToken) =>
         Guard("cleaned up", _root, () =>
         {
-            var search = new EnumerationOptions
-            {
-                RecurseSubdirectories = true,
-                MaxRecursionDepth = 2,
-                AttributesToSkip = FileAttributes.ReparsePoint,
-            };
-            foreach (
-                var file in Directory.Exists(_root)
-                    ? Directory.EnumerateFiles(_root, "*" + TemporarySuffix, search)
-                    : []
-            )
+            foreach (var file in Directory.Exists(_root) ? ListUnfinished().AsEnumerable() : [])
             {
                 cancellationToken.ThrowIfCancellationRequested();
                 if (
@@ -91,13 +83,25 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
     {
         cancellationToken.ThrowIfCancellationRequested();
         var path = PathOf(name);
-        return Guard("read", path, () =>
+        try
+        {
+            return ValueTask.FromResult(Read());
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            var message = $"{path} cannot be read: {e.Message}";
+            throw DamageRule.IsDamage(e, () => Read(), () => CanReadOtherThan(name))
+                ? new MediaErrorException(message, e)
+                : new BackupTargetException(message, e);
+        }
+
+        int? Read()
         {
             using var file = StrictPath.Exists(Path.GetDirectoryName(path)!)
                 ? _files.OpenFile(path, writable: false)
                 : null;
-            return ValueTask.FromResult(file?.Read(buffer.Span, offset));
-        });
+            return file?.Read(buffer.Span, offset);
+        }
     }
 
     public async IAsyncEnumerable<BackupFile> ListAsync(
@@ -168,9 +172,47 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
             }
             else if (entry.Kind == FileKind.File && !entry.Name.EndsWith(TemporarySuffix, StringComparison.Ordinal))
             {
-                yield return new BackupFile(name, entry.Length);
+                var written = Guard("listed", directory, () => File.GetLastWriteTimeUtc(PathOf(name)));
+                yield return new BackupFile(name, entry.Length, $"{written.Ticks}");
             }
         }
+    }
+
+    // A file system can keep a tiny file with its cached metadata, so such a file tests the device only if there is no other.
+    private bool CanReadOtherThan(string name)
+    {
+        const int tinyBytes = 4096;
+        const int filesPerFolder = 4;
+        string[] folders = [BackupLayout.Packs, BackupLayout.Metadata, BackupLayout.Snapshots];
+        return (FindOthers(tinyBytes) ?? FindOthers(0) ?? []).Exists(file => DamageRule.CanRead(PathOf(file.Name)));
+
+        List<BackupFile>? FindOthers(int largerThan)
+        {
+            var others = folders
+                .SelectMany(folder =>
+                    List(folder).Where(file => file.Name != name && file.Length > largerThan).Take(filesPerFolder)
+                )
+                .ToList();
+            return others.Count > 0 ? others : null;
+        }
+    }
+
+    private FileSystemEnumerable<string> ListUnfinished()
+    {
+        var search = new EnumerationOptions
+        {
+            RecurseSubdirectories = true,
+            MaxRecursionDepth = 3,
+            AttributesToSkip = FileAttributes.None,
+        };
+        return new FileSystemEnumerable<string>(_root, static (ref FileSystemEntry entry) => entry.ToFullPath(), search)
+        {
+            ShouldRecursePredicate = static (ref FileSystemEntry entry) => !SymbolicLink.IsAt(ref entry),
+            ShouldIncludePredicate = static (ref FileSystemEntry entry) =>
+                entry.FileName.EndsWith(TemporarySuffix, StringComparison.Ordinal)
+                && !entry.IsDirectory
+                && !SymbolicLink.IsAt(ref entry),
+        };
     }
 
     private string PathOf(string name) => Path.Join(_root, name);
@@ -183,7 +225,9 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new BackupTargetException($"{path} cannot be {action}: {e.Message}", e);
+            var message = $"{path} cannot be {action}: {e.Message}";
+            var isFull = e is StorageFullException || (e is IOException error && DurableFile.IsFull(error));
+            throw isFull ? BackupTargetException.Full(message, e) : new BackupTargetException(message, e);
         }
     }
 }

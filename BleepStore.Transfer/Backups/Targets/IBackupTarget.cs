@@ -25,6 +25,7 @@ internal interface IBackupTarget : IAsyncDisposable
     /// <summary>
     /// Fills the buffer, stopping early only at the end of the file. Returns the byte count, or null if the file does not exist.
     /// </summary>
+    /// <exception cref="MediaErrorException">The range is damaged.</exception>
     ValueTask<int?> ReadAsync(string name, long offset, Memory<byte> buffer, CancellationToken cancellationToken);
 
     /// <summary>Lists a folder recursively, in name order.</summary>
@@ -35,8 +36,22 @@ internal interface IBackupTarget : IAsyncDisposable
 }
 
 /// <summary>The name and size of a file in a backup target.</summary>
-internal readonly record struct BackupFile(string Name, long Length);
+/// <param name="Version">A value that changes when the file is rewritten, or empty if it is unknown.</param>
+internal readonly record struct BackupFile(string Name, long Length, string Version = "");
 
 /// <summary>A backup or restore cannot proceed. The message is written for the operator.</summary>
 internal sealed class BackupTargetException(string message, Exception? innerException = null)
-    : IOException(message, innerException);
+    : IOException(message, innerException)
+{
+    /// <summary>True if the target has no free space.</summary>
+    public bool IsFull { get; private init; }
+
+    public static BackupTargetException Full(string message, Exception? innerException = null) =>
+        new(
+            $"{message.TrimEnd('.')}. The target is full. Add space, or remove old snapshots with 'bleepstore backup prune TARGET --keep N'.",
+            innerException
+        )
+        {
+            IsFull = true,
+        };
+}

@@ -107,7 +107,7 @@ internal sealed class S3Target : IBackupTarget
             var page = await GuardAsync("listed", folder, () => _client.ListObjectsV2Async(request, cancellationToken));
             foreach (var item in page.S3Objects ?? [])
             {
-                yield return new BackupFile(item.Key[_prefix.Length..], item.Size ?? 0);
+                yield return new BackupFile(item.Key[_prefix.Length..], item.Size ?? 0, item.ETag ?? "");
             }
 
             next = page.IsTruncated == true ? page.NextContinuationToken : null;
@@ -152,7 +152,11 @@ internal sealed class S3Target : IBackupTarget
         }
         catch (AmazonS3Exception e)
         {
-            throw new BackupTargetException($"{Name}/{name} cannot be {action}: {e.ErrorCode}: {e.Message}", e);
+            var message = $"{Name}/{name} cannot be {action}: {e.ErrorCode}: {e.Message}";
+            var isFull =
+                e.StatusCode == HttpStatusCode.InsufficientStorage
+                || e.ErrorCode is "QuotaExceeded" or "XMinioAdminBucketQuotaExceeded";
+            throw isFull ? BackupTargetException.Full(message, e) : new BackupTargetException(message, e);
         }
         catch (Exception e)
             when (e
