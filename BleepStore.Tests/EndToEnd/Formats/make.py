@@ -5,7 +5,7 @@ Usage: make.py SERVER KIND FOLDER
 
   SERVER  the release's bleepstore executable
   KIND    sqlite, pool, tiered-pool, journal, sqlite-storage, gateway, postgres, dynamodb, firestore, cluster, database-cluster,
-          replication, replicated-pool, key-service, backup or export
+          replication, replicated-pool, claimed-pool, key-service, backup or export
   FOLDER  the output folder, for example BleepStore.Tests/EndToEnd/Formats/postgres-2
 
 Each fixture contains every record type and blob layout. Compressible bodies and low thresholds keep it small.
@@ -319,6 +319,44 @@ def make_replicated_pool(data):
     return store
 
 
+def make_claimed_pool(data):
+    """Saves a copy of a pool that was claimed and stopped during a scrub, and the backup target that it shares with its original.
+
+    The copy has adopted the first snapshot and has taken the third. The original took the second after it was copied.
+    """
+    def command(directory, *arguments):
+        run(directory, *arguments, '--url', ADMIN_URL, settings=settings)
+
+    def is_scrub_under_way():
+        with open(f'{data}/metadata/scrub.json') as file:
+            return json.load(file)['After']
+
+    settings, backup = POOL | TIER | ADMIN, ['backup', f'{data}/backup', '--with-root-key']
+    original = f'{temporary_directory()}/original'
+    server = Server(original, QUEUE | settings).ready()
+    store = fill()
+    store.put('plain', 'tiered', 30000, StorageClass='STANDARD_IA')
+    store.expect('/plain/tiered')
+    command(original, *backup)
+    server.stop()
+    shutil.copytree(original, data, dirs_exist_ok=True)
+    server = Server(original, QUEUE | settings).ready()
+    store.put('plain', 'only-in-the-original', 9000)
+    command(original, *backup)
+    server.stop()
+    shutil.rmtree(original)
+
+    server = Server(data, QUEUE | settings).ready()
+    command(data, 'storage', 'claim', '--all')
+    command(data, *backup)
+    server.stop()
+
+    server = Server(data, QUEUE | settings | {'scrub.interval': '1s', 'scrub.rate': '20KiB'}).ready()
+    wait_until(is_scrub_under_way)
+    server.stop()
+    return store
+
+
 def make_backup(data):
     """Takes two snapshots. The second is incremental, and has linked, tiered and moved data."""
     source, store = temporary_directory(), Store()
@@ -352,6 +390,7 @@ KINDS = {
     'database-cluster': lambda data: over_postgres(data, make_cluster),
     'replication': make_replication,
     'replicated-pool': make_replicated_pool,
+    'claimed-pool': make_claimed_pool,
     'key-service': make_key_service,
     'backup': make_backup,
     'export': make_export,
