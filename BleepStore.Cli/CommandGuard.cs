@@ -27,6 +27,11 @@ internal static class CommandGuard
             await errors.WriteLineAsync("bleepstore: " + e.Message.ReplaceLineEndings(" "));
             return e.ExitCode;
         }
+        catch (SqliteLoadException e)
+        {
+            await errors.WriteLineAsync("bleepstore: " + e.Message);
+            return ExitCodes.StoreUnavailable;
+        }
         catch (Exception e)
         {
             await errors.WriteLineAsync($"bleepstore: unexpected error: {e}");
