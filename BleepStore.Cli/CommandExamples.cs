@@ -102,6 +102,7 @@ internal static class CommandExamples
         "storage status",
         "storage claim --all --dry-run",
         "storage claim --all",
+        "storage resume-expiration",
         "orphans list",
         "orphans purge --dry-run",
         "bucket list --table",

@@ -84,7 +84,7 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
     /// <summary>Records whether a target shows that a copy has replaced this store. Returns true if the finding is new.</summary>
     public bool RecordReplacement(string target, StatusFinding? finding)
     {
-        var isNew = finding is not null && finding.Message != _state.Replacement?.Message;
+        var isNew = finding is not null && _state.Replacement is null;
 
         // Another target may just not have received a backup of the copy.
         Update(state =>
