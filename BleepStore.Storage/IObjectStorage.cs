@@ -136,7 +136,7 @@ public sealed class StorageUnavailableException(
     internal bool IsPartialListing { get; init; }
 }
 
-/// <summary>Thrown when a stored blob fails checksum verification, is truncated, or is missing.</summary>
+/// <summary>Thrown when a stored blob fails checksum verification, is truncated, is missing, or is on a bad sector.</summary>
 public sealed class BlobCorruptException(BlobId blob, string detail, bool isAbsent = false)
     : IOException($"Blob {blob} is corrupt: {detail}")
 {
@@ -151,4 +151,7 @@ public sealed class BlobCorruptException(BlobId blob, string detail, bool isAbse
 
     /// <summary>True if the missing data belongs in the metadata store.</summary>
     internal bool IsInline { get; init; }
+
+    /// <summary>True if a working device cannot read the data.</summary>
+    internal bool IsMediaError { get; init; }
 }

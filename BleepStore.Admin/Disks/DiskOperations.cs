@@ -1,6 +1,7 @@
 using BleepStore.Admin.Observability.Metrics;
 using BleepStore.Common;
 using BleepStore.Configuration;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Maintenance.Pool;
 using BleepStore.Maintenance.Snapshots;
 using BleepStore.Provisioning.Store;
@@ -34,6 +35,15 @@ internal static partial class DiskOperations
             );
             services.AddSingleton<IHealthCondition>(provider => provider.GetRequiredService<MetadataSnapshots>());
             services.AddHostedService(provider => provider.GetRequiredService<MetadataSnapshots>());
+        }
+
+        if (store.Disks is { } disks && SnapshotConfiguration.KeepsSnapshots(options))
+        {
+            services.AddSingleton<ISnapshotScrub>(provider => new SnapshotScrub(
+                disks,
+                TimeProvider.System,
+                provider.GetService<MetadataSnapshots>()
+            ));
         }
 
         services.AddHostedService<PoolMaintenance>();

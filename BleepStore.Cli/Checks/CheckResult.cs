@@ -79,12 +79,14 @@ internal sealed class CheckResult(CheckPlan plan, CheckReport report)
         };
     }
 
-    // An unavailable tier says nothing about its data, so it is no damage.
+    // An outage says nothing about the data, so it is no damage.
     private static int ExitCodeOf(CheckRun run) =>
         run.State switch
         {
             _ when run.GetTotals().Damaged > 0 => ExitCodes.DamageFound,
-            CheckState.Failed => run.LacksOnlyTiers ? ExitCodes.Failure : ExitCodes.DamageFound,
+            CheckState.Failed => run.LacksOnlyTiers || run.IsStorageUnavailable
+                ? ExitCodes.Failure
+                : ExitCodes.DamageFound,
             CheckState.Stopped => ExitCodes.Interrupted,
             _ => ExitCodes.Success,
         };

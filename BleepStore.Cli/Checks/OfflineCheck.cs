@@ -1,6 +1,7 @@
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Integrity;
+using BleepStore.Maintenance.Snapshots;
 using BleepStore.Metadata;
 using BleepStore.Provisioning.RootKeys;
 using BleepStore.Provisioning.Startup;
@@ -104,9 +105,14 @@ internal sealed class OfflineCheck(CommandBuilder cli, CheckPlan plan, CheckResu
         {
             var run = new CheckRun(plan.Name, _time.GetUtcNow(), result.Show);
             run.AddLimitation(store.Limitation);
+            var readsAll = NeedsScrub ? isScrub : plan.IsDeep;
+            var snapshots =
+                readsAll && store.Disks is { } disks && SnapshotConfiguration.KeepsSnapshots(options)
+                    ? new SnapshotScrub(disks, _time)
+                    : null;
             await using (result.Report.ShowProgress(run, _time))
             {
-                await RunPassAsync(isScrub, store, keys, run, stop);
+                await RunPassAsync(isScrub, store, snapshots, keys, run, stop);
             }
 
             // A limitation fails a complete check, so it counts there only if an object needed the key.
@@ -122,6 +128,7 @@ internal sealed class OfflineCheck(CommandBuilder cli, CheckPlan plan, CheckResu
     private async Task RunPassAsync(
         bool isScrub,
         OfflineStore store,
+        SnapshotScrub? snapshots,
         ObjectKeys? keys,
         CheckRun run,
         CancellationToken stop
@@ -129,6 +136,7 @@ internal sealed class OfflineCheck(CommandBuilder cli, CheckPlan plan, CheckResu
     {
         try
         {
+            await (snapshots?.RunAsync(run, stop) ?? Task.CompletedTask);
             var reader = new ObjectReader(store.Metadata, store.Storage, keys);
             var readers = new ReaderRegistry();
             var offlineDisks = FindOfflineDisks(store.Storage.Primary() as PoolObjectStorage);

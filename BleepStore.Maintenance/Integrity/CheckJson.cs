@@ -90,6 +90,8 @@ internal static class CheckJson
         {
             run.AddLimitation(view.TryGetProperty("limitation", out var limitation) ? limitation.GetString() : null);
             run.LacksOnlyTiers = view.TryGetProperty("tier_unavailable", out var tier) && tier.GetBoolean();
+            run.IsStorageUnavailable =
+                view.TryGetProperty("storage_unavailable", out var outage) && outage.GetBoolean();
             run.End(
                 state switch
                 {
@@ -113,6 +115,7 @@ internal static class CheckJson
             run.Failure,
             run.Limitation,
             run.LacksOnlyTiers,
+            run.IsStorageUnavailable,
             run.StartedAt,
             run.EndedAt,
             run.Phase,
@@ -177,7 +180,10 @@ internal static class CheckJson
                 Detail,
                 Storage.BlobId.TryParse(Blob, out var blob) ? blob : null,
                 Repaired
-            );
+            )
+            {
+                IsOutage = !Damage && !Repaired && Kind == FindingKind.BlobUnreadable.ToCode(),
+            };
     }
 
     internal sealed record SnapshotView(string Type, string Name, string Target);
@@ -214,6 +220,7 @@ internal static class CheckJson
         string? Failure,
         string? Limitation,
         bool TierUnavailable,
+        bool StorageUnavailable,
         DateTimeOffset StartedAt,
         DateTimeOffset? EndedAt,
         string Phase,

@@ -29,6 +29,7 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
     private long _damaged;
     private long _repaired;
     private long _orphans;
+    private long _unread;
     private long _expectedBytes;
     private double? _progress;
 
@@ -53,6 +54,12 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
     /// <summary>True if the check verified everything except the data in tiers that were unavailable.</summary>
     public bool LacksOnlyTiers { get; set; }
 
+    /// <summary>True if an outage has made the check skip data. It then ends as failed, without a <see cref="Failure"/>.</summary>
+    public bool HasGaps { get; set; }
+
+    /// <summary>True if the check failed only because of an outage, which says nothing about the data.</summary>
+    public bool IsStorageUnavailable { get; set; }
+
     /// <summary>True if the check has met an object that the server would decrypt, but had no key for it.</summary>
     public bool LackedKey { get; set; }
 
@@ -68,6 +75,13 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
     /// <summary>Appends to <see cref="Limitation"/>. Does nothing if <paramref name="text"/> is null.</summary>
     public void AddLimitation(string? text) =>
         Limitation = Limitation is null || text is null ? Limitation ?? text : $"{Limitation}; {text}";
+
+    /// <summary>Sets <see cref="HasGaps"/>, and describes what was skipped.</summary>
+    public void AddGap(string text)
+    {
+        HasGaps = true;
+        AddLimitation(text);
+    }
 
     /// <summary>Begins a phase.</summary>
     /// <param name="phase">The name of the phase.</param>
@@ -99,6 +113,8 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
         lock (_lock)
         {
             _damaged += finding.IsCorruption ? 1 : 0;
+            _unread += finding.IsOutage ? 1 : 0;
+            HasGaps |= finding.IsOutage;
             _repaired += finding.IsRepaired ? 1 : 0;
             _orphans += finding is { Kind: FindingKind.BlobOrphan, IsRepaired: false } ? 1 : 0;
             if (_findings.Count < MaxRetainedFindings)
@@ -130,6 +146,13 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
 
     public void End(CheckState state, DateTimeOffset at, string? failure = null)
     {
+        if (state == CheckState.Done && HasGaps)
+        {
+            AddLimitation(_unread > 0 ? "the unreadable objects were skipped, and do not count as damaged" : null);
+            IsStorageUnavailable = true;
+            state = CheckState.Failed;
+        }
+
         Failure = failure;
         EndedAt = at;
         State = state;

@@ -12,10 +12,10 @@ internal enum FindingKind
     /// <summary>The metadata references a blob that does not exist.</summary>
     BlobMissing,
 
-    /// <summary>A referenced blob fails its checksum, is truncated, or contains another blob's data.</summary>
+    /// <summary>A referenced blob fails its checksum, is truncated, is on a bad sector, or contains another blob's data.</summary>
     BlobDamaged,
 
-    /// <summary>Reading a referenced blob failed with an I/O or permission error.</summary>
+    /// <summary>A referenced blob cannot be read, because of an outage or because too many of its disks were replaced.</summary>
     BlobUnreadable,
 
     /// <summary>The blob is intact, but its content does not match the object's MD5 or checksum.</summary>
@@ -62,6 +62,9 @@ internal enum FindingKind
     /// <summary>The index of a disk lacks a shard that the disk should hold. Repairable.</summary>
     IndexMissing,
 
+    /// <summary>A copy of a pool's metadata snapshot is corrupt or incomplete. A running server replaces it.</summary>
+    SnapshotDamaged,
+
     /// <summary>A restore continued without a record or secret that the backup could not provide.</summary>
     RecordMissing,
 }
@@ -88,6 +91,7 @@ internal static class FindingCodes
             FindingKind.ShardDamaged => "shard-damaged",
             FindingKind.IndexMissing => "index-missing",
             FindingKind.RecordMissing => "record-missing",
+            FindingKind.SnapshotDamaged => "snapshot-damaged",
             _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "Unknown finding kind."),
         };
 }
@@ -134,8 +138,8 @@ internal sealed record Finding(
     /// <summary>True if the blob was unreadable because its storage is unavailable. Its data may be intact.</summary>
     public bool IsOutage { get; init; }
 
-    /// <summary>True if user data is lost, corrupt or at risk. False for repaired findings and unreferenced blobs.</summary>
-    public bool IsCorruption => !IsRepaired && Kind != FindingKind.BlobOrphan;
+    /// <summary>True if user data is lost, corrupt or at risk. False for repaired findings, outages and unreferenced blobs.</summary>
+    public bool IsCorruption => !IsRepaired && !IsOutage && Kind != FindingKind.BlobOrphan;
 
     /// <summary>True for object data errors; false for metadata errors.</summary>
     public bool IsDataError =>

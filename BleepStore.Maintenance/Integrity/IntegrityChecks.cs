@@ -27,6 +27,7 @@ internal sealed partial class IntegrityChecks : IHealthCondition
     private readonly PoolObjectStorage? _pool;
     private readonly StorageTiers _tiers;
     private readonly ClientTraffic? _clients;
+    private readonly ISnapshotScrub? _snapshots;
     private volatile bool _isShuttingDown;
     private long _errorsAtScrubStart;
     private long _clearedErrors;
@@ -43,10 +44,12 @@ internal sealed partial class IntegrityChecks : IHealthCondition
         ScrubProgress? progress = null,
         PoolObjectStorage? pool = null,
         StorageTiers? tiers = null,
-        ClientTraffic? clients = null
+        ClientTraffic? clients = null,
+        ISnapshotScrub? snapshots = null
     )
     {
         _clients = clients;
+        _snapshots = snapshots;
         Progress = progress ?? new ScrubProgress(path: null, time);
         _pool = pool;
         _tiers = tiers ?? StorageTiers.None;
@@ -125,7 +128,11 @@ internal sealed partial class IntegrityChecks : IHealthCondition
                     new ScrubSettings(bytesPerSecond, withChecksums, fromStart ? null : ScrubbedUpTo?.Value, readsTiers)
                     {
                         InlineAfter = fromStart ? null : Progress.InlineAfter,
-                        OnInlineCheckpoint = Progress.AdvanceInline,
+                        OnInlineCheckpoint = position =>
+                        {
+                            Progress.HasGaps = run.HasGaps;
+                            Progress.AdvanceInline(position);
+                        },
                         Tiers = _tiers,
                         StopsAtOutage = true,
                         IsSuspect = blob => _corruption.Includes(blob) || Progress.IsSuspect(blob),
@@ -188,24 +195,43 @@ internal sealed partial class IntegrityChecks : IHealthCondition
             run.AddLimitation("this scrub found damage before it was interrupted, which only the log lists");
         }
 
+        if (Progress.HasGaps)
+        {
+            run.AddGap("this scrub skipped unreadable data before it was interrupted");
+        }
+
         var owned = ListOwnedTiers(!settings.IsResumed && readsTiers);
         try
         {
+            await (_snapshots?.RunAsync(run, cancellationToken) ?? Task.CompletedTask);
             await new Scrubber(_metadata, _reader, _readers, _time, _pool).RunAsync(
                 settings,
                 run,
-                Progress.Advance,
+                blob =>
+                {
+                    Progress.HasGaps = run.HasGaps;
+                    Progress.Advance(blob);
+                },
                 cancellationToken
             );
-            Progress.Complete();
-            Progress.ClearErrorsIfClean();
-            Interlocked.Exchange(ref _clearedErrors, _errorsAtScrubStart);
+            Progress.Finish(run.HasGaps);
+            if (!run.HasGaps)
+            {
+                Progress.ClearErrorsIfClean();
+                Interlocked.Exchange(ref _clearedErrors, _errorsAtScrubStart);
+            }
+
             await ConfirmTiersAsync(owned, run, cancellationToken);
+        }
+        catch (StorageUnavailableException)
+        {
+            run.IsStorageUnavailable = true;
+            throw;
         }
         catch (UnreadTierException e)
         {
             // The scrub has covered primary storage, but it cannot clear errors that may be in the tier.
-            Progress.Complete();
+            Progress.Finish(run.HasGaps);
             if (!isScheduled)
             {
                 throw;
@@ -230,7 +256,7 @@ internal sealed partial class IntegrityChecks : IHealthCondition
 
     private async Task ConfirmTiersAsync(string[] tiers, CheckRun run, CancellationToken cancellationToken)
     {
-        if (run.GetTotals().Damaged > 0)
+        if (run.GetTotals().Damaged > 0 || run.HasGaps)
         {
             return;
         }
@@ -267,7 +293,7 @@ internal sealed partial class IntegrityChecks : IHealthCondition
         var tally = run.GetTotals();
         if (run.State == CheckState.Failed)
         {
-            Log.Failed(_logger, run.Name, run.Failure ?? "");
+            Log.Failed(_logger, run.Name, run.Failure ?? run.Limitation ?? "it skipped offline disks");
         }
         else
         {

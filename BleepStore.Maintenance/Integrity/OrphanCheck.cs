@@ -1,3 +1,4 @@
+using BleepStore.Common;
 using BleepStore.Maintenance.Background;
 using BleepStore.Storage;
 using BleepStore.Storage.Tiers;
@@ -64,6 +65,15 @@ internal sealed class OrphanCheck(FsckScope scope)
             {
                 scope.Run.AddLimitation($"{e.Message} Unreferenced blobs on those disks are not reported.");
             }
+        }
+        catch (Exception e)
+            when (e is UnauthorizedAccessException or DirectoryNotFoundException
+                || DamageRule.IsMediaError(e)
+                || (e is StorageUnavailableException && storage == scope.Storage)
+            )
+        {
+            scope.Run.AddGap($"the search for unreferenced blobs failed: {e.Message}");
+            return;
         }
 
         await CheckAsync(batch, cancellationToken);

@@ -54,6 +54,16 @@ internal sealed partial class ScrubProgress
     /// <summary>True if the unfinished or last scrub has found corrupt or missing data.</summary>
     public bool IsPassFaulty => _state.IsPassFaulty;
 
+    /// <summary>True if an outage has made the unfinished scrub skip data.</summary>
+    public bool HasGaps
+    {
+        get => _state.HasGaps;
+        set => _state = _state with { HasGaps = value };
+    }
+
+    /// <summary>The time since the last scrub reached its end with gaps, or null if it was complete.</summary>
+    public TimeSpan? IncompleteFor => _time.GetUtcNow() - _state.IncompleteAt;
+
     /// <summary>Returns true for the first blobs that caused <see cref="HasErrors"/>. A clean scrub must have read them, even in a tier.</summary>
     public bool IsSuspect(BlobId blob) => _state.Suspects?.Contains(blob.ToString(), StringComparer.Ordinal) == true;
 
@@ -87,12 +97,18 @@ internal sealed partial class ScrubProgress
     }
 
     /// <summary>Forgets the position.</summary>
-    public void Reset() => _state = _state with { After = null, Inline = null, IsPassFaulty = false };
+    public void Reset() => _state = _state with { After = null, Inline = null, IsPassFaulty = false, HasGaps = false };
 
     /// <summary>Keeps the position, but clears <see cref="IsInterrupted"/>.</summary>
     public void Stop() => _state = _state with { IsRunning = false };
 
-    public void Complete() => _state = _state with { CompletedAt = _time.GetUtcNow(), After = null, Inline = null };
+    /// <summary>Records that a scrub has reached its end. One that skipped data leaves <see cref="CompletedAt"/> as it is.</summary>
+    public void Finish(bool hasGaps)
+    {
+        var now = _time.GetUtcNow();
+        var ended = _state with { After = null, Inline = null, IncompleteAt = null };
+        _state = hasGaps ? ended with { IncompleteAt = now } : ended with { CompletedAt = now };
+    }
 
     public void Save()
     {
@@ -144,7 +160,9 @@ internal sealed partial class ScrubProgress
         bool IsRunning = false,
         bool HasErrors = false,
         bool IsPassFaulty = false,
-        string[]? Suspects = null
+        string[]? Suspects = null,
+        bool HasGaps = false,
+        DateTimeOffset? IncompleteAt = null
     );
 
     [JsonSerializable(typeof(State))]

@@ -25,6 +25,9 @@ internal sealed partial class ScrubSchedule(
 
     private bool IsScheduled => options.Interval > TimeSpan.Zero;
 
+    // A scrub that skipped data is repeated early, but not at once, because it reads everything again and the cause may last.
+    private TimeSpan Period => checks.Progress.IncompleteFor is null ? options.Interval : options.Interval / 4;
+
     public override Task StartAsync(CancellationToken cancellationToken)
     {
         // The time of the first start decides when the first scrub is due, and when it is overdue.
@@ -64,9 +67,7 @@ internal sealed partial class ScrubSchedule(
         {
             InitialDelay = GetInitialDelay(),
             GetInterval = () =>
-                _failures > 0 && Retry.DelayAfter(_failures) is var delay && delay < options.Interval
-                    ? delay
-                    : options.Interval,
+                _failures > 0 && Retry.DelayAfter(_failures) is var delay && delay < options.Interval ? delay : Period,
             Leadership = checks.IsScrubPerNode ? null : heartbeat,
             StallLimit = StallLimit,
         };
@@ -92,7 +93,7 @@ internal sealed partial class ScrubSchedule(
     {
         var progress = checks.Progress;
         var period = progress.CompletedAt is null && InitialDelay < options.Interval ? InitialDelay : options.Interval;
-        var remaining = period - progress.Age;
+        var remaining = progress.IncompleteFor is { } waited ? Period - waited : period - progress.Age;
         return progress.IsUnfinished || remaining < TimeSpan.Zero ? TimeSpan.Zero : remaining;
     }
 

@@ -26,7 +26,7 @@ internal sealed record ScrubSettings(
 {
     public StorageTiers Tiers { get; init; } = StorageTiers.None;
 
-    /// <summary>True to fail at a blob whose storage is unavailable, so that a later scrub resumes there. Otherwise, the blob is reported.</summary>
+    /// <summary>True to fail if all of primary storage is unavailable, so that a later scrub resumes there. Otherwise, each blob is reported.</summary>
     public bool StopsAtOutage { get; init; }
 
     /// <summary>The object after which the scrub of the inline bodies resumes, or null to start from the beginning.</summary>
@@ -140,10 +140,12 @@ internal sealed class Scrubber(
                 error = await JoinedDigests.FindErrorAsync(reader, owned, throttle, cancellationToken);
             }
 
-            if (error is { IsOutage: true } outage && settings.StopsAtOutage)
+            if (error is { IsTotalOutage: true } outage && settings.StopsAtOutage)
             {
                 throw new StorageUnavailableException(outage.Detail);
             }
+
+            run.HasGaps |= verdict is { HasGaps: true };
 
             // If verification fails, confirm that the blob is still in use, because a client may have just deleted or replaced it.
             // For a part of a multipart upload, check the garbage collection queue first and the part's record second. Garbage

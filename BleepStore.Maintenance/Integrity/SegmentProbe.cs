@@ -7,6 +7,7 @@ using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
 using BleepStore.Storage.Local;
+using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Streaming;
 
 namespace BleepStore.Maintenance.Integrity;
@@ -19,6 +20,11 @@ internal readonly record struct SegmentError(FindingKind Kind, string Detail, bo
 
     /// <inheritdoc cref="Finding.IsOutage"/>
     public bool IsOutage { get; init; }
+
+    /// <summary>True if the outage affects all of primary storage.</summary>
+    public bool IsTotalOutage { get; init; }
+
+    public static SegmentError Outage(string detail) => new(FindingKind.BlobUnreadable, detail) { IsOutage = true };
 
     public Finding ToFinding(ObjectLocation location, BlobId blob) =>
         new(Kind, location, Detail, blob, IsRepaired) { IsOutage = IsOutage };
@@ -159,21 +165,30 @@ internal sealed class SegmentProbe(ObjectReader reader, BandwidthLimiter throttl
 
     private async ValueTask<SegmentError> ExplainAsync(Segment segment, Exception error, CancellationToken token)
     {
+        if (error is BlobCorruptException damage)
+        {
+            return new SegmentError(damage.IsAbsent ? FindingKind.BlobMissing : FindingKind.BlobDamaged, damage.Detail);
+        }
+
         if (segment is { Kind: SegmentKind.Blob, Tier: null })
         {
-            var blob = ContentWriter.ToBlob(segment);
-            if (await StorageOutage.FindAsync(reader.PrimaryStorage, blob, error, token) is { } outage)
+            if (
+                reader.PrimaryStorage is PoolObjectStorage pool
+                && await StorageOutage.IsLostAsync(pool, ContentWriter.ToBlob(segment), token)
+            )
             {
-                return new SegmentError(FindingKind.BlobUnreadable, outage) { IsOutage = true };
+                return new SegmentError(FindingKind.BlobUnreadable, error.Message);
+            }
+
+            if (await StorageOutage.FindAsync(reader.PrimaryStorage, token) is { } outage)
+            {
+                return SegmentError.Outage(outage) with { IsTotalOutage = true };
             }
         }
 
-        return error switch
-        {
-            BlobCorruptException { IsAbsent: true } e => new SegmentError(FindingKind.BlobMissing, e.Detail),
-            BlobCorruptException e => new SegmentError(FindingKind.BlobDamaged, e.Detail),
-            _ => new SegmentError(FindingKind.BlobUnreadable, error.Message),
-        };
+        return error.GetBaseException() is SqliteException { IsCorruption: true }
+            ? new SegmentError(FindingKind.BlobDamaged, error.Message)
+            : SegmentError.Outage(error.Message);
     }
 
     private async ValueTask<DataKey?> FindKeyAsync(

@@ -11,7 +11,8 @@ namespace BleepStore.Maintenance.Integrity;
 /// <summary>The result of reading a blob's shards.</summary>
 /// <param name="Damaged">The number of corrupt or missing shards.</param>
 /// <param name="IsInDoubt">True if the blob may be unreadable.</param>
-internal readonly record struct ShardVerdict(int Damaged, bool IsInDoubt);
+/// <param name="HasGaps">True if an outage kept a shard from being read.</param>
+internal readonly record struct ShardVerdict(int Damaged, bool IsInDoubt, bool HasGaps = false);
 
 /// <summary>
 /// Verifies and repairs the shards (erasure-coded pieces) of a blob that are on this node. A normal read is not enough: it silently works
@@ -25,7 +26,18 @@ internal sealed class ShardScrub(PoolObjectStorage pool)
     private readonly ConcurrentDictionary<DiskId, string> _skippedDisks = new();
 
     /// <summary>Returns false for a blob that only other cluster nodes can verify.</summary>
-    public bool Covers(StoredBlob blob) => pool.Context.DiskSet.Nodes.Length == 1 || pool.HasLocalShard(blob);
+    public bool Covers(StoredBlob blob)
+    {
+        try
+        {
+            return pool.Context.DiskSet.Nodes.Length == 1 || pool.HasLocalShard(blob);
+        }
+        catch (BlobCorruptException)
+        {
+            // The verification reports the malformed locator.
+            return true;
+        }
+    }
 
     /// <summary>
     /// Lists the IDs of the blobs that may have a shard on this node, in order. Returns null if every node holds a shard of every blob, or
@@ -47,12 +59,12 @@ internal sealed class ShardScrub(PoolObjectStorage pool)
             )
             : null;
 
-    /// <summary>Names this node's disks that are offline, or were during any <see cref="VerifyAsync"/>. Returns null if there are none.</summary>
+    /// <summary>Names this node's disks that are offline, or that any <see cref="VerifyAsync"/> had to skip. Returns null if there are none.</summary>
     public string? FindLimitation()
     {
         NoteOfflineDisks();
         var paths = string.Join(", ", _skippedDisks.Values.Order(StringComparer.Ordinal));
-        return _skippedDisks.IsEmpty ? null : $"the shards on offline disks are not verified: {paths}";
+        return _skippedDisks.IsEmpty ? null : $"shards on offline or unreadable disks were not verified: {paths}";
     }
 
     /// <summary>Names the offline disks of all nodes that this process can reach. Reads work around them, so no finding reveals them.</summary>
@@ -93,12 +105,16 @@ internal sealed class ShardScrub(PoolObjectStorage pool)
     {
         try
         {
-            NoteOfflineDisks();
-            var (bytes, damaged) = await pool.Verifier.VerifyAsync(blob, cancellationToken);
-            NoteOfflineDisks();
+            var (bytes, damaged, unread) = await pool.Verifier.VerifyAsync(blob, cancellationToken);
             var layout = pool.Context.Layout;
+            foreach (var disk in unread)
+            {
+                _skippedDisks[disk] = layout.FindEntry(disk)?.Path ?? disk.ToString();
+            }
+
             var mayBeLost = blob.Backend == pool.Name ? layout.MarginOf(layout.PlacementOf(blob)) < 0 : bytes == 0;
-            return new ShardVerdict(damaged, IsInDoubt: damaged > 0 || mayBeLost);
+            var isInDoubt = damaged > 0 || mayBeLost || unread.Exists(layout.IsOnline);
+            return new ShardVerdict(damaged, isInDoubt, HasGaps: unread.Count > 0);
         }
         catch (BlobCorruptException)
         {
@@ -124,15 +140,23 @@ internal sealed class ShardScrub(PoolObjectStorage pool)
         var layout = pool.Context.Layout;
         var placement = layout.PlacementOf(blob);
         var lost = placement.Slots.Count(slot => slot.IsMissing);
+        SegmentError? outage = null;
         foreach (var (id, shard) in placement.ListShards(blob.Id, blob.Length))
         {
-            var isIntact = layout.IsOnline(id)
-                ? await IsIntactAsync(layout.Find(id)!, shard, isDeep, cancellationToken)
-                : layout.MayBeReadable(id);
-            lost += isIntact ? 0 : 1;
+            try
+            {
+                var isIntact = layout.IsOnline(id)
+                    ? await IsIntactAsync(layout.Find(id)!, shard, isDeep, cancellationToken)
+                    : layout.MayBeReadable(id);
+                lost += isIntact ? 0 : 1;
+            }
+            catch (StorageUnavailableException e)
+            {
+                outage = SegmentError.Outage($"a shard was not verified. {e.Message}");
+            }
         }
 
-        return lost == 0 ? null : new SegmentError(FindingKind.ShardDamaged, Describe(lost) + ReadOnlyAdvice);
+        return lost == 0 ? outage : new SegmentError(FindingKind.ShardDamaged, Describe(lost) + ReadOnlyAdvice);
     }
 
     /// <summary>Repairs a readable blob with damaged shards, and describes the outcome.</summary>

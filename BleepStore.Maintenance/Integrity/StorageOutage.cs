@@ -1,48 +1,59 @@
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Repair;
 
 namespace BleepStore.Maintenance.Integrity;
 
-/// <summary>Tells an outage of primary storage, which says nothing about the data, from the failure of one blob.</summary>
+/// <summary>Finds out how far the outage behind a failed read of primary storage reaches, and whether it can end.</summary>
 internal static class StorageOutage
 {
-    /// <summary>Describes the outage that explains a failed read, or returns null if there is none.</summary>
-    public static async ValueTask<string?> FindAsync(
-        IObjectStorage primary,
-        StoredBlob blob,
-        Exception error,
-        CancellationToken cancellationToken
-    )
+    /// <summary>Describes an outage of the whole storage. Returns null if other blobs may be readable.</summary>
+    public static async ValueTask<string?> FindAsync(IObjectStorage primary, CancellationToken cancellationToken)
     {
         try
         {
-            switch (primary, error)
+            if (primary is SingleDisk disk)
             {
-                case (SingleDisk disk, _):
-                    disk.RequirePresent();
-                    return null;
-                case (_, StorageUnavailableException { IsThrottled: true }):
-                    return error.Message;
-                case (PoolObjectStorage pool, StorageUnavailableException):
-                    return HasDiskThatMayReturn(pool, blob) ? error.Message : null;
-                case (_, StorageUnavailableException):
-                    await primary.CheckHealthAsync(cancellationToken);
-                    return null;
-                default:
-                    return null;
+                // Its health check also fails if only writes do.
+                disk.RequireReadable();
             }
+            else
+            {
+                await primary.CheckHealthAsync(cancellationToken);
+            }
+
+            return null;
         }
-        catch (StorageUnavailableException e)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             return e.Message;
         }
     }
 
-    private static bool HasDiskThatMayReturn(PoolObjectStorage pool, StoredBlob blob)
+    /// <summary>Returns true if a blob needs the shards of replaced disks, so that the end of no outage makes it readable.</summary>
+    public static async ValueTask<bool> IsLostAsync(
+        PoolObjectStorage pool,
+        StoredBlob blob,
+        CancellationToken cancellationToken
+    )
     {
         var layout = pool.Context.Layout;
-        var stored = layout.PlacementOf(blob).Slots.Where(slot => !slot.IsMissing);
-        return stored.Any(slot => !layout.IsOnline(slot.Disk) && layout.MayBeReadable(slot.Disk));
+        var placement = layout.PlacementOf(blob);
+        if (placement.Slots.All(slot => slot.IsMissing || layout.MayBeReadable(slot.Disk)))
+        {
+            return false;
+        }
+
+        var states = new List<ShardState?>();
+        foreach (var (disk, shard) in placement.ListShards(blob.Id, blob.Length))
+        {
+            if (layout.MayBeReadable(disk))
+            {
+                states.Add(await BlobRepairer.TryVerifyAsync(layout.Find(disk), shard, cancellationToken));
+            }
+        }
+
+        return !states.Contains(null) && states.Count(state => state == ShardState.Intact) < placement.DataShards;
     }
 }

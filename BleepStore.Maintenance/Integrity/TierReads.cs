@@ -47,7 +47,7 @@ internal sealed class TierReads(StorageTiers tiers, bool isRequested, Func<BlobI
     {
         if (!await tiers.IsOutageAsync(tier, error, cancellationToken))
         {
-            return new SegmentError(FindingKind.BlobUnreadable, error.Message);
+            return SegmentError.Outage(error.Message);
         }
 
         RecordOutage(tier, error.Message);

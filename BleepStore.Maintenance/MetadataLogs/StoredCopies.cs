@@ -94,6 +94,8 @@ internal sealed class StoredCopies(string path)
         }
     }
 
+    public void Forget(MetadataDisk disk) => _reached.TryRemove(disk, out _);
+
     /// <summary>Forgets the copies on failed disks. Returns their number.</summary>
     public int ForgetOffline() => _reached.Keys.Count(disk => !disk.IsOnline && _reached.TryRemove(disk, out _));
 }

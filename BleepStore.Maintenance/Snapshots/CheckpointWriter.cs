@@ -64,7 +64,8 @@ internal sealed class CheckpointWriter(
         async Task<Exception?> CreateAsync(MetadataDisk disk)
         {
             // Abandoned work may finish later, so it must not assign the shared variables.
-            var template = info;
+            // A failed attempt may have left other content under its name.
+            var template = info with { Time = info.Time.AddTicks(errors.Count) };
             var created = (info, bytes);
             var error = await calls.TryRunAsync(
                 disk,
@@ -79,7 +80,12 @@ internal sealed class CheckpointWriter(
         Task<Exception?> CopyAsync(MetadataDisk source, MetadataDisk disk) =>
             calls.TryRunAsync(
                 disk,
-                onProgress => RequireSpace(disk, bytes).CopyFrom(new SnapshotFolder(source.Path), info, onProgress),
+                onProgress =>
+                {
+                    var folder = RequireSpace(disk, bytes);
+                    folder.CopyFrom(new SnapshotFolder(source.Path), info, onProgress);
+                    folder.Confirm(disk.Files, info, onProgress);
+                },
                 cancellationToken
             );
     }
@@ -93,7 +99,11 @@ internal sealed class CheckpointWriter(
     {
         var name = settings.Database.SnapshotName;
         var bytes = 0L;
-        var created = RequireSpace(disk, bytes: 1).Write(Fill, onProgress);
+        var folder = RequireSpace(disk, bytes: 1);
+        var created = folder.Write(Fill, onProgress);
+
+        // The other disks copy from this one, and would all fail with it.
+        folder.Confirm(disk.Files, created, onProgress);
         return (created, bytes);
 
         SnapshotInfo Fill(string directory)

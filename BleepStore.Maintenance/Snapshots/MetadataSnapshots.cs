@@ -180,6 +180,42 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
         }
     }
 
+    /// <summary>Looks for damaged copies while no snapshot is being taken. Returns true if there were some, and a new snapshot has replaced them.</summary>
+    /// <param name="findDamage">Returns the disks with a damaged copy.</param>
+    public async Task<bool> RepairAsync(Func<Task<MetadataDisk[]>> findDamage, CancellationToken cancellationToken)
+    {
+        MetadataDisk[] damaged;
+        SavedSnapshot? verified;
+        await _gate.WaitAsync(cancellationToken);
+        try
+        {
+            await _protection.InspectAsync(cancellationToken);
+            verified = Latest;
+            damaged = await findDamage();
+            if (damaged.Length == 0)
+            {
+                return false;
+            }
+
+            _changes = -1;
+        }
+        finally
+        {
+            _gate.Release();
+        }
+
+        try
+        {
+            await UpdateAsync(cancellationToken);
+            return !ReferenceEquals(Latest, verified) && Latest is { IsComplete: true };
+        }
+        finally
+        {
+            // Forgetting the last copy any earlier would reject uploads during the repair.
+            Array.ForEach(damaged, disk => verified?.Copies.Forget(disk));
+        }
+    }
+
     /// <summary>Restores missing copies now if that is quick, so that a check right after a disk change sees the result.</summary>
     public async Task CatchUpAsync(CancellationToken cancellationToken)
     {

@@ -6,6 +6,7 @@ using BleepStore.Common;
 using BleepStore.Maintenance.MetadataLogs;
 using BleepStore.Metadata.Engines;
 using BleepStore.Metadata.Files;
+using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool.Disks;
 
@@ -52,8 +53,8 @@ internal sealed record SnapshotInfo(
 internal sealed partial class SnapshotFolder(string disk)
 {
     public const string Name = "metadata-snapshots";
+    public const string InfoFile = "snapshot.json";
 
-    private const string InfoFile = "snapshot.json";
     private const string UnfinishedName = "unfinished";
     private const string InvalidSuffix = ".incomplete";
     private const int MaxInfoBytes = 1 << 20;
@@ -79,6 +80,40 @@ internal sealed partial class SnapshotFolder(string disk)
         if (!isIntact || Hash(file, onProgress) != hash)
         {
             throw new InvalidDataException($"{Path.GetFileName(path)} does not match its checksum.");
+        }
+    }
+
+    /// <summary>Reads a whole snapshot from its device. Returns the hash of its <c>snapshot.json</c>.</summary>
+    /// <exception cref="InvalidDataException">A file is corrupt.</exception>
+    /// <exception cref="FileNotFoundException">A file is missing.</exception>
+    public static string Verify(IFileSystem files, string directory, Action onProgress)
+    {
+        var buffer = new byte[BufferBytes];
+        var infoHash = HashStored(InfoFile);
+        var info = FindInfo(directory) ?? throw new InvalidDataException($"{InfoFile} is invalid.");
+        foreach (var (name, expected) in info.Files)
+        {
+            if (HashStored(name) != expected)
+            {
+                throw new InvalidDataException($"{name} does not match its checksum.");
+            }
+        }
+
+        return infoHash;
+
+        string HashStored(string fileName)
+        {
+            using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+            using var file = files.OpenFile(Path.Join(directory, Path.GetFileName(fileName)), writable: false)
+                ?? throw new FileNotFoundException($"{fileName} is missing.");
+            file.Forget();
+            for (var offset = 0L; file.Read(buffer, offset) is > 0 and var length; offset += length)
+            {
+                hash.AppendData(buffer, 0, length);
+                onProgress();
+            }
+
+            return Convert.ToHexStringLower(hash.GetHashAndReset());
         }
     }
 
@@ -145,6 +180,21 @@ internal sealed partial class SnapshotFolder(string disk)
             },
             onProgress
         );
+
+    /// <summary>Verifies a new snapshot under its final name, which some FUSE file systems fail to serve. Deletes it on failure.</summary>
+    public void Confirm(IFileSystem files, SnapshotInfo info, Action onProgress)
+    {
+        var directory = Path.Join(_path, NameOf(info));
+        try
+        {
+            Verify(files, directory, onProgress);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
+        {
+            Delete(directory);
+            throw;
+        }
+    }
 
     /// <summary>Durably adds a snapshot, and keeps the older ones.</summary>
     /// <param name="fill">Durably writes the snapshot's files to a directory, and describes them.</param>

@@ -21,6 +21,7 @@ internal sealed class LocalRowStore : IRowStore, ILoggedDatabase
 
     private readonly LockFile _lock;
     private readonly string _path;
+    private readonly FilePresence _presence;
     private readonly Lock _gate = new();
     private readonly Action<string> _fatal;
     private State _state = new(
@@ -44,6 +45,9 @@ internal sealed class LocalRowStore : IRowStore, ILoggedDatabase
         try
         {
             _path = Path.Combine(Path.GetFullPath(directory), FileName);
+
+            // Compaction replaces the journal, so watch its directory. The dot leads through a symbolic link.
+            _presence = new FilePresence(Path.Join(Path.GetFullPath(directory), "."));
             if (File.Exists(_path))
             {
                 Load();
@@ -175,6 +179,12 @@ internal sealed class LocalRowStore : IRowStore, ILoggedDatabase
 
     private void Commit(HeadRow? head, IReadOnlyCollection<KeyValuePair<RowKey, RowChange>> changes)
     {
+        // Logged commits survive the loss of the journal.
+        if (_log is null && _presence.FindProblem() is { } absence)
+        {
+            throw new RowStoreException(RowStoreFault.Rejected, absence);
+        }
+
         var line = JournalLine.Write(
             head ?? JournalWriter.NoHead,
             changes.Select(change => KeyValuePair.Create(change.Key, change.Value.Value))

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using BleepStore.Metadata.Engines;
+using BleepStore.Metadata.Files;
 
 namespace BleepStore.Metadata.Sqlite;
 
@@ -20,6 +21,7 @@ internal sealed class SqliteCommitter
     private const int RecoveryRounds = 16;
 
     private readonly SqliteWriter _writer;
+    private readonly FilePresence _presence;
     private readonly SpaceReserve _reserve;
     private readonly CommandQueue _queue;
     private readonly Action<string> _crashPoint;
@@ -34,6 +36,7 @@ internal sealed class SqliteCommitter
 
     public SqliteCommitter(
         SqliteWriter writer,
+        FilePresence presence,
         SpaceReserve reserve,
         CommandQueue queue,
         SqliteMetadataOptions options,
@@ -45,6 +48,7 @@ internal sealed class SqliteCommitter
         _time = options.Time;
         _job = options.Jobs?.Track("metadata_commit");
         _writer = writer;
+        _presence = presence;
         _reserve = reserve;
         _queue = queue;
         _crashPoint = crashPoint;
@@ -62,7 +66,7 @@ internal sealed class SqliteCommitter
     /// <summary>The first corruption error that a command encountered, if any.</summary>
     public SqliteException? Corruption { get; private set; }
 
-    /// <summary>Throws if the committer has failed or stopped.</summary>
+    /// <summary>Throws if the committer has failed or stopped, or its file is gone.</summary>
     public void CheckHealth()
     {
         if (_failure is { } failure)
@@ -78,7 +82,15 @@ internal sealed class SqliteCommitter
         {
             throw new MetadataUnavailableException("The metadata store is closed.", outcomeUnknown: false);
         }
+
+        if (FindAbsence() is { } absence)
+        {
+            throw new MetadataUnavailableException(absence, outcomeUnknown: false);
+        }
     }
+
+    // Logged commits survive the loss of the file.
+    private string? FindAbsence() => _queue.Log is null ? _presence.FindProblem() : null;
 
     private void Run()
     {
@@ -119,6 +131,12 @@ internal sealed class SqliteCommitter
 
     private void RunBatch()
     {
+        if (FindAbsence() is { } absence)
+        {
+            _batch.ForEach(rejected => rejected.Fail(new MetadataUnavailableException(absence, outcomeUnknown: false)));
+            return;
+        }
+
         var waiting = CollectionsMarshal.AsSpan(_batch);
         while (!_reserve.IsMissing && waiting.Length > 1 && TryCommit(waiting, out var committed) is null)
         {

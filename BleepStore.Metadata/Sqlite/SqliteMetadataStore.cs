@@ -83,6 +83,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
             _leavesEmptyWal = options.LeavesEmptyWal;
             _committer = new SqliteCommitter(
                 _writer,
+                new FilePresence(_path),
                 _reserve,
                 _queue,
                 options,

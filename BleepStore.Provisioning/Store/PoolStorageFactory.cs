@@ -185,6 +185,8 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
             );
             request.Cluster?.Pool = pool;
             disks.IsDrained = id => pool.Context.Layout.Map.Find(id)?.State == DiskState.Drained;
+            disks.ListMembers = () =>
+                pool.Context.Layout.Map.Disks.Where(disk => disk is { IsGone: false, State: not DiskState.Drained });
             disks.FindOwner = id =>
                 pool.Context.Layout is var layout
                 && layout.FindEntry(id) is { } entry

@@ -10,8 +10,11 @@ namespace BleepStore.Provisioning.Store;
 internal static class SnapshotConfiguration
 {
     /// <summary>Returns true if a server with these options takes snapshots, provided that it has a disk pool.</summary>
-    public static bool HasSnapshots(BleepStoreOptions options) =>
-        options is { Cluster: null, Metadata.IsOnDisk: true, Server.IsReadOnly: false }
+    public static bool HasSnapshots(BleepStoreOptions options) => KeepsSnapshots(options) && !options.Server.IsReadOnly;
+
+    /// <summary>Like <see cref="HasSnapshots"/>, but also true for a read-only server, whose disks hold those of earlier runs.</summary>
+    public static bool KeepsSnapshots(BleepStoreOptions options) =>
+        options is { Cluster: null, Metadata.IsOnDisk: true }
         && options.Storage.MetadataSnapshotInterval > TimeSpan.Zero;
 
     public static SnapshotSettings Of(

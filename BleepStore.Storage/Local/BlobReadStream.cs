@@ -51,6 +51,9 @@ internal sealed class BlobReadStream : ReadOnlyStream
 
     public override bool CanRead => !_disposed;
 
+    /// <summary>Tells a bad sector from an outage. Without it, no read error counts as corruption.</summary>
+    public DeviceTest? Device { get; set; }
+
     private bool IsReadAheadDue => _requestedUpTo < _end && _requestedUpTo - _position <= ReadAheadBytes / 2;
 
     /// <summary>Opens a range, which must be within the blob.</summary>
@@ -288,7 +291,7 @@ internal sealed class BlobReadStream : ReadOnlyStream
         }
 
         var bytes = destination[..count];
-        CheckPresent(_file!.Read(bytes, start), count, start);
+        ReadStored(bytes, start);
         for (int at = 0; at < count; at += BlobLayout.FrameSize, frame++)
         {
             VerifyFrame(frame, bytes.Slice(at, Math.Min(BlobLayout.FrameSize, count - at)));
@@ -303,7 +306,7 @@ internal sealed class BlobReadStream : ReadOnlyStream
         int length = (int)Math.Min(BlobLayout.FrameSize, _length - start);
         _bufferedFrame = -1;
         _frame ??= ArrayPool<byte>.Shared.Rent(BlobLayout.FrameSize);
-        CheckPresent(_file!.Read(_frame.AsSpan(0, length), start), length, start);
+        ReadStored(_frame.AsSpan(0, length), start);
         VerifyFrame(frame, _frame.AsSpan(0, length));
         _bufferedFrame = frame;
     }
@@ -316,12 +319,29 @@ internal sealed class BlobReadStream : ReadOnlyStream
             int length = (BlobLayout.EntriesInPage(_length, page) + 1) * BlobLayout.EntrySize;
             long start = BlobLayout.PageOffset(_length, page);
             _bufferedPage = -1;
-            CheckPresent(_file!.Read(_page.AsSpan(0, length), start), length, start);
+            ReadStored(_page.AsSpan(0, length), start);
             CheckPage(page);
         }
 
         CheckFrame(frame, bytes, EntryAt((int)(frame % BlobLayout.EntriesPerPage) * BlobLayout.EntrySize));
     }
+
+    private void ReadStored(Span<byte> bytes, long start)
+    {
+        try
+        {
+            CheckPresent(_file!.Read(bytes, start), bytes.Length, start);
+        }
+        catch (IOException e)
+        {
+            ThrowIfDamage(start, bytes.Length, e);
+            throw;
+        }
+    }
+
+    // A separate method keeps successful reads from allocating the closure.
+    private void ThrowIfDamage(long start, int length, IOException error) =>
+        Device?.ThrowIfDamage(_id, error, () => _file!.Read(new byte[length], start));
 
     private uint EntryAt(int offset) => BinaryPrimitives.ReadUInt32LittleEndian(_page.AsSpan(offset));
 

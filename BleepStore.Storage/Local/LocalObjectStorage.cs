@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Runtime.CompilerServices;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local.Packs;
@@ -31,7 +30,6 @@ public sealed class LocalObjectStorage : IObjectStorage
 
     // Separate threads keep the clients' writes from queuing behind a rebuild.
     private readonly SyncThreads _replacementThreads = new(MaxConcurrentReplacements);
-    private long _healthChecks;
     private bool _disposed;
 
     /// <summary>Takes ownership of <paramref name="root"/>. Call <see cref="StorageRoot.Claim"/> before the first write.</summary>
@@ -51,9 +49,12 @@ public sealed class LocalObjectStorage : IObjectStorage
         _fileSystem = root.FileSystem;
         _crashPoints = crashPoints ?? NoCrashPoints.Instance;
         _syncThreads = new SyncThreads(maximumSyncThreads);
+        Device = new DeviceTest(root);
         Directories = new BlobDirectories(root, _syncThreads, _crashPoints);
         Packs = new PackStore(root, packs ?? PackOptions.Off, _syncThreads, _crashPoints, time ?? TimeProvider.System);
     }
+
+    internal DeviceTest Device { get; }
 
     internal PackStore Packs { get; }
 
@@ -118,17 +119,17 @@ public sealed class LocalObjectStorage : IObjectStorage
     /// <param name="isUncached">The caller's <see cref="UncachedReads.AreRequired"/>.</param>
     internal BlobReadStream? Open(StoredBlob blob, long offset, long length, bool isUncached)
     {
-        if (blob.Locator.Length > 0)
+        try
         {
-            return Packs.Open(blob, offset, length);
+            var stream = OpenRange(blob, offset, length, isUncached);
+            stream?.Device = Device;
+            return stream;
         }
-
-        if (isUncached)
+        catch (IOException e)
         {
-            Forget(blob.Id);
+            ThrowIfDamage(blob, offset, length, e);
+            throw;
         }
-
-        return OpenFile(blob, offset, length);
     }
 
     /// <summary>Gives a complete temporary file its final name, and makes both durable.</summary>
@@ -258,14 +259,9 @@ public sealed class LocalObjectStorage : IObjectStorage
             return;
         }
 
-        long number = Interlocked.Increment(ref _healthChecks);
-        string path = Path.Join(_root.Temporary, string.Create(CultureInfo.InvariantCulture, $"health-{number}"));
         try
         {
-            await _syncThreads.RunAsync(
-                static target => target.Storage.WriteAndRemove(target.Path),
-                (Storage: this, Path: path)
-            );
+            await _syncThreads.RunAsync(static device => device.Write(), Device);
         }
         catch (StorageFullException) { }
     }
@@ -318,10 +314,26 @@ public sealed class LocalObjectStorage : IObjectStorage
         return opened is null ? null : new LocalReadStream(opened, _root.Calls);
     }
 
-    private BlobReadStream? OpenFile(StoredBlob blob, long offset, long length) =>
-        _fileSystem.OpenFile(Directories.PathOf(blob.Id), writable: false) is { } file
+    private BlobReadStream? OpenRange(StoredBlob blob, long offset, long length, bool isUncached)
+    {
+        if (blob.Locator.Length > 0)
+        {
+            return Packs.Open(blob, offset, length);
+        }
+
+        if (isUncached)
+        {
+            Forget(blob.Id);
+        }
+
+        return _fileSystem.OpenFile(Directories.PathOf(blob.Id), writable: false) is { } file
             ? BlobReadStream.Open(file, blob.Id, blob.Length, offset, length)
             : null;
+    }
+
+    // A separate method keeps successful reads from allocating the closure.
+    private void ThrowIfDamage(StoredBlob blob, long offset, long length, IOException error) =>
+        Device.ThrowIfDamage(blob.Id, error, () => OpenRange(blob, offset, length, isUncached: false)?.Dispose());
 
     private async ValueTask<StoredBlob> WriteFileAsync(
         BlobAddress address,
@@ -373,20 +385,6 @@ public sealed class LocalObjectStorage : IObjectStorage
     {
         using var file = _fileSystem.OpenFile(Directories.PathOf(id), writable: false);
         file?.Forget();
-    }
-
-    private void WriteAndRemove(string path)
-    {
-        using var file = _fileSystem.CreateFile(path, preallocateBytes: 0);
-        try
-        {
-            file.Write("healthy\n"u8, 0);
-            file.Sync();
-        }
-        finally
-        {
-            _fileSystem.Delete(path);
-        }
     }
 
     /// <summary>Renames a temporary file into place and syncs it. Runs on a sync thread.</summary>

@@ -59,6 +59,9 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
     /// <summary>File ranges that cannot be read, as on a disk with bad sectors.</summary>
     public List<(string Path, long Offset, long Length)> BadStretches { get; } = [];
 
+    /// <summary>Selects the paths of files that cannot be read at all.</summary>
+    public Func<string, bool>? IsUnreadable { get; set; }
+
     /// <summary>Runs before every counted call. It may block, and returns the error that the call throws, if any.</summary>
     public Func<FileOperation, Exception?>? Intercept { get; set; }
 
@@ -220,6 +223,7 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
         public int Read(Span<byte> buffer, long offset)
         {
             Throw(owner.Next(FileOperation.Read));
+            Throw(owner.IsUnreadable?.Invoke(path) == true ? DiskErrors.Input() : null);
             long end = offset + buffer.Length;
             Throw(
                 owner.BadStretches.Exists(bad =>

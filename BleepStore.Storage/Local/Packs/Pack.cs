@@ -150,9 +150,8 @@ internal sealed class Pack
             bool isCurrent = Volatile.Read(ref _current) == file;
             if (table is null)
             {
-                var scanner = new PackScanner(file.File, header);
-                table = scanner.Scan();
-                if (isCurrent && scanner.IsComplete && !_directory.IsReadOnly)
+                table = new PackScanner(file.File, header).Scan();
+                if (isCurrent && table.ReadError is null && !_directory.IsReadOnly)
                 {
                     PackTableFile.Save(_directory.FileSystem, TablePath, header.Id, table);
                 }
@@ -307,6 +306,30 @@ internal sealed class Pack
         }
     }
 
+    private long? FindMoved(PackFile file, BlobId blob, long originalOffset)
+    {
+        var table = TableOf(file);
+        if (table.Find(originalOffset) is var (_, entry))
+        {
+            return entry.Offset;
+        }
+
+        if (table.ReadError is { } error)
+        {
+            // The scan may have met an outage, so the next read repeats it.
+            lock (ChangeLock)
+            {
+                file.Table = null;
+            }
+
+            throw new IOException(error.Message, error.HResult);
+        }
+
+        return table.IsCorrupt
+            ? throw new BlobCorruptException(blob, $"its entry was not found in the corrupt pack {Path}")
+            : null;
+    }
+
     private long? FindLive(PackFile file, StoredBlob blob, long originalOffset)
     {
         if (file.Header is not { } header)
@@ -314,11 +337,9 @@ internal sealed class Pack
             throw new BlobCorruptException(blob.Id, $"the header of {Path} is corrupt or belongs to another pack");
         }
 
-        if (Locate(file, originalOffset) is not long at)
+        if ((header.IsCompacted ? FindMoved(file, blob.Id, originalOffset) : originalOffset) is not long at)
         {
-            return !TableOf(file).IsCorrupt
-                ? null
-                : throw new BlobCorruptException(blob.Id, $"its entry was not found in the corrupt pack {Path}");
+            return null;
         }
 
         Span<byte> bytes = stackalloc byte[PackLayout.HeaderSize];

@@ -14,9 +14,8 @@ internal sealed class PackScanner(IStorageFile file, PackHeader header)
     private readonly byte[] _headerBytes = new byte[PackLayout.HeaderSize];
     private byte[]? _probe;
     private bool _isCorrupt;
-
-    /// <summary>False if a read error occurred, in which case a later scan may find more entries.</summary>
-    public bool IsComplete { get; private set; } = true;
+    private Exception? _lastError;
+    private Exception? _readError;
 
     public PackTable Scan()
     {
@@ -28,7 +27,7 @@ internal sealed class PackScanner(IStorageFile file, PackHeader header)
             at = TryAdd(_headerBytes.AsSpan(0, read), at) ? _entries[^1].End : Probe(at, length);
         }
 
-        var table = new PackTable(_isCorrupt);
+        var table = new PackTable(_isCorrupt) { ReadError = _readError };
         _entries.ForEach(table.Add);
         return table;
     }
@@ -82,7 +81,7 @@ internal sealed class PackScanner(IStorageFile file, PackHeader header)
     {
         bool isRead = TryRead(sector, offset, out int read);
         _isCorrupt |= !isRead;
-        IsComplete &= isRead;
+        _readError ??= isRead ? null : _lastError;
         return sector[..read];
     }
 
@@ -95,6 +94,7 @@ internal sealed class PackScanner(IStorageFile file, PackHeader header)
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
+            _lastError = exception;
             read = 0;
             return false;
         }

@@ -18,6 +18,9 @@ internal sealed class PackTable(bool isCorrupt = false, int capacity = 0)
     /// <summary>Whether the pack is corrupt. Such a pack is never compacted or deleted, because it may hold the only copy of a blob.</summary>
     public bool IsCorrupt { get; } = isCorrupt;
 
+    /// <summary>The error that kept a scan from reading part of the pack, or null. A later scan may find more entries.</summary>
+    public Exception? ReadError { get; init; }
+
     public int Count
     {
         get

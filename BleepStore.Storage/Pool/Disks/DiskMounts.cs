@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using BleepStore.Storage.FileSystem;
+using BleepStore.Storage.Pool.Layout;
 
 namespace BleepStore.Storage.Pool.Disks;
 
@@ -34,6 +35,9 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
     /// <inheritdoc cref="LocalDiskSet.FindOwner"/>
     public Func<DiskId, string?> FindOwner { get; set; } = id => settings.OfOtherNodes.GetValueOrDefault(id);
 
+    /// <inheritdoc cref="LocalDiskSet.ListMembers"/>
+    public Func<IEnumerable<DiskEntry>> ListMembers { get; set; } = static () => [];
+
     public void Add(DiskDirectory directory) => Change(() => Directories = Directories.Add(directory));
 
     public void Add(KnownDisk known) => Change(() => Disks = Disks.Add(new LocalDisk(known, settings)));
@@ -63,6 +67,18 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
                     directory.Path == disk.Known.Path && directory is { IsConfigured: true, IsOnline: false }
                 )
             );
+
+    /// <summary>
+    /// Returns a disk that the pool expects on this node, but for which the node knows no directory, as after a restore of the metadata at
+    /// new paths. Prefers the one that was last seen at the given directory's path.
+    /// </summary>
+    public DiskId? FindUnlocated(DiskDirectory directory) =>
+        ListMembers()
+            .Where(entry => entry.Node == settings.Node)
+            .Where(entry => !Disks.Any(disk => disk.Id == entry.Id || disk.Status.Replaces == entry.Id))
+            .OrderBy(entry => entry.Path != directory.Path)
+            .FirstOrDefault()
+            ?.Id;
 
     /// <summary>Returns the reason to reject a directory that holds another node's disk, or null.</summary>
     public string? FindForeignDisk(DiskDirectory directory) =>
@@ -323,7 +339,7 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
         {
             return content.Problem
                 ?? (
-                    FindOffline(directory) is null
+                    FindOffline(directory) is null && FindUnlocated(directory) is null
                         ? $"The directory is not a disk yet. To use it, run 'bleepstore disk add {path}'."
                         : $"The directory has no {DiskIdentity.FileName}. Mount the disk, or run 'bleepstore disk replace {path}' if this is a new drive."
                 );

@@ -201,17 +201,20 @@ internal sealed class DiskReadStream : ReadOnlyStream
         {
             CloseFile();
 
-            // RequireMounted throws if the whole disk is unavailable. If it returns, only this shard is treated as corrupt.
+            // This takes the disk offline if the error affects all of it.
             _session.Files.RequireMounted();
-            if (e is BlobCorruptException)
+            if (e is not BlobCorruptException corruption)
+            {
+                throw;
+            }
+
+            if (!corruption.IsMediaError)
             {
                 _session.Health.Errors.AddChecksum(_shard.Id);
             }
 
             _damagedLinks.Add(_session.Storage.Shared, new Shard(_shard.Id, _shard.Locator, _shard.Length));
-            _corruption =
-                e as BlobCorruptException
-                ?? new BlobCorruptException(_shard.Id, $"it cannot be read from {_session.Root.Path}: {e.Message}");
+            _corruption = corruption;
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using BleepStore.Storage.Pool.Layout;
 using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Storage.Pool.Disks;
@@ -64,6 +65,13 @@ internal sealed class LocalDiskSet : IDiskSet
     {
         get => _mounts.FindOwner;
         set => _mounts.FindOwner = value;
+    }
+
+    /// <summary>Lists the disks that the pool still needs, on all nodes.</summary>
+    public Func<IEnumerable<DiskEntry>> ListMembers
+    {
+        get => _mounts.ListMembers;
+        set => _mounts.ListMembers = value;
     }
 
     /// <summary>Locks and opens the node's disks. Call <see cref="ClaimAsync"/> before the first write.</summary>
@@ -288,7 +296,8 @@ internal sealed class LocalDiskSet : IDiskSet
             if (known is null && isReplacement)
             {
                 throw new PoolChangeException(
-                    $"{path} is not the directory of one of this node's disks. To use a new directory, run 'bleepstore disk add'."
+                    $"{path} is not the directory of one of this node's disks. If the paths have changed, give the new drive's configured path. "
+                        + "To use a new directory, run 'bleepstore disk add'."
                 );
             }
 
@@ -335,20 +344,23 @@ internal sealed class LocalDiskSet : IDiskSet
             throw Rejection(directory, problem);
         }
 
-        old ??=
-            isReplacement && content.Identity is null
-                ? _mounts.ListDisplaced().FirstOrDefault(disk => !IsDrained(disk.Id))
-                : null;
+        var replaced = old?.Id;
+        if (old is null && isReplacement && content.Identity is null)
+        {
+            old = _mounts.ListDisplaced().FirstOrDefault(disk => !IsDrained(disk.Id));
+            replaced = old?.Id ?? _mounts.FindUnlocated(directory);
+        }
+
         if (inspect is not null)
         {
-            inspect(directory, old?.Id ?? default);
+            inspect(directory, replaced ?? default);
             return;
         }
 
         _ = directory.Session?.CloseAsync();
         directory.Session = null;
         directory.Disk = null;
-        DiskDiscovery.Initialize(directory, old?.Id ?? default);
+        DiskDiscovery.Initialize(directory, replaced ?? default);
         if (directory.Content.Identity is { } identity)
         {
             _mounts.Save(new KnownDisk(identity.Id, directory.Path, identity.HasLegacyBlobs));

@@ -5,7 +5,8 @@ namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>
 /// The directory of a store without a pool, or of a local tier. Its health comes from its real calls, like that of a pool's disk (ADR 74).
-/// Unlike such a disk, it keeps accepting calls after an error, because no other disk could serve them.
+/// Unlike such a disk, it keeps accepting calls after an error, because no other disk could serve them. It rejects changes only while
+/// it is out of place, because its open files would carry them to the detached disk.
 /// </summary>
 /// <param name="storage">The blobs in <paramref name="root"/>. This instance owns them.</param>
 /// <param name="health">Must watch the file system of <paramref name="root"/>, and must not be <see cref="DiskHealth.IsProbed"/>.</param>
@@ -40,9 +41,10 @@ internal sealed class SingleDisk(LocalObjectStorage storage, StorageRoot root, D
         CancellationToken cancellationToken
     )
     {
+        await RejectIfKnownAbsentAsync();
         try
         {
-            return await storage.WriteAsync(address, content, length, cancellationToken);
+            return await ConfirmAsync(await storage.WriteAsync(address, content, length, cancellationToken));
         }
         catch (IOException)
         {
@@ -58,30 +60,49 @@ internal sealed class SingleDisk(LocalObjectStorage storage, StorageRoot root, D
         CancellationToken cancellationToken
     )
     {
-        var content = await storage.OpenAsync(blob, offset, length, cancellationToken);
-        if (content is null)
+        try
+        {
+            if (await storage.OpenAsync(blob, offset, length, cancellationToken) is { } content)
+            {
+                return content;
+            }
+        }
+        catch (IOException)
         {
             await root.Calls.RunAsync(RequirePresent);
+            throw;
         }
 
-        return content;
+        await root.Calls.RunAsync(RequirePresent);
+        return null;
     }
 
-    public ValueTask<StoredBlob> CopyAsync(
+    public async ValueTask<StoredBlob> CopyAsync(
         StoredBlob source,
         long offset,
         long length,
         BlobAddress address,
         CancellationToken cancellationToken
-    ) => storage.CopyAsync(source, offset, length, address, cancellationToken);
+    )
+    {
+        await using var content = await OpenAsync(source, offset, length, cancellationToken)
+            ?? throw new FileNotFoundException($"Blob {source.Id} does not exist.");
+        return await WriteAsync(address, content, length, cancellationToken);
+    }
 
     public bool CanLink(StoredBlob source) => storage.CanLink(source);
 
-    public ValueTask<StoredBlob?> TryLinkAsync(StoredBlob source, BlobId id, CancellationToken cancellationToken) =>
-        storage.TryLinkAsync(source, id, cancellationToken);
+    public async ValueTask<StoredBlob?> TryLinkAsync(StoredBlob source, BlobId id, CancellationToken cancellationToken)
+    {
+        await RejectIfKnownAbsentAsync();
+        return await storage.TryLinkAsync(source, id, cancellationToken) is { } link ? await ConfirmAsync(link) : null;
+    }
 
-    public ValueTask DeleteAsync(StoredBlob blob, CancellationToken cancellationToken) =>
-        storage.DeleteAsync(blob, cancellationToken);
+    public async ValueTask DeleteAsync(StoredBlob blob, CancellationToken cancellationToken)
+    {
+        await ConfirmAsync(blob);
+        await storage.DeleteAsync(blob, cancellationToken);
+    }
 
     public IAsyncEnumerable<StoredBlob> ListAsync(CancellationToken cancellationToken) =>
         storage.ListAsync(cancellationToken);
@@ -105,13 +126,15 @@ internal sealed class SingleDisk(LocalObjectStorage storage, StorageRoot root, D
         }
     }
 
-    /// <summary>Throws if the disk is unmounted or unplugged. Failed reads then say nothing about its blobs. Blocks the calling thread.</summary>
-    public void RequirePresent()
+    /// <summary>Throws if the whole disk is out of place or unreadable. Blocks the calling thread.</summary>
+    public void RequireReadable()
     {
-        using var call = health.Enter();
-        if (FindAbsence() is { } absence)
+        RequirePresent();
+        if (!storage.Device.IsReadable())
         {
-            throw new StorageUnavailableException(absence);
+            throw new StorageUnavailableException(
+                $"{root.Path} cannot be read. Check its permissions and the kernel log."
+            );
         }
     }
 
@@ -119,6 +142,31 @@ internal sealed class SingleDisk(LocalObjectStorage storage, StorageRoot root, D
     {
         _thread.Dispose();
         return storage.DisposeAsync();
+    }
+
+    private void RequirePresent()
+    {
+        using var call = health.Enter();
+        var absence = FindAbsence();
+        _absence = absence;
+        if (absence is not null)
+        {
+            throw new StorageUnavailableException(absence);
+        }
+    }
+
+    private ValueTask RejectIfKnownAbsentAsync() =>
+        _absence is null ? ValueTask.CompletedTask : root.Calls.RunAsync(RequirePresent);
+
+    /// <summary>Returns the blob if the disk is still in place. That takes one system call, which the kernel answers from memory.</summary>
+    private async ValueTask<StoredBlob> ConfirmAsync(StoredBlob blob)
+    {
+        if (!await root.Calls.RunAsync(static presence => presence.IsMounted, root.Presence))
+        {
+            await root.Calls.RunAsync(RequirePresent);
+        }
+
+        return blob;
     }
 
     private Task JoinProbeAsync()

@@ -23,8 +23,11 @@ internal sealed class ShardVerifier(PoolContext pool, DamageReports damage)
     public long Measure(StoredBlob blob) => ListOwn(pool.Layout, blob).Sum(static own => own.Shard.Length);
 
     /// <summary>Verifies a blob's shards on this node's online disks, including parity, and queues a repair if any are corrupt or missing.</summary>
-    /// <returns>The number of bytes read and the number of damaged shards.</returns>
-    public async ValueTask<(long Bytes, int Damaged)> VerifyAsync(StoredBlob blob, CancellationToken cancellationToken)
+    /// <returns>The number of bytes read, the number of damaged shards, and this node's disks whose shard an outage kept from being read.</returns>
+    public async ValueTask<(long Bytes, int Damaged, List<DiskId> Unread)> VerifyAsync(
+        StoredBlob blob,
+        CancellationToken cancellationToken
+    )
     {
         var layout = pool.Layout;
         var shards = ListOwn(layout, blob);
@@ -50,7 +53,13 @@ internal sealed class ShardVerifier(PoolContext pool, DamageReports damage)
             await PoolSurvey.QueueIfMissedAsync(pool, layout, blob, cancellationToken);
         }
 
-        return (bytes, damaged);
+        var read = shards.Where((_, index) => states[index] is not null).Select(own => own.Disk.Id);
+        var expected = layout
+            .PlacementOf(blob)
+            .Slots.Where(slot => !slot.IsMissing && layout.MayBeReadable(slot.Disk))
+            .Select(slot => slot.Disk)
+            .Where(id => layout.Nodes is [""] || layout.Find(id) is ILocalDisk);
+        return (bytes, damaged, [.. expected.Except(read)]);
     }
 
     private static List<(IDisk Disk, Shard Shard)> ListOwn(PoolLayout layout, StoredBlob blob)

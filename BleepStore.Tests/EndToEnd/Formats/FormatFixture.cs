@@ -170,6 +170,9 @@ internal sealed class FormatFixture : IDisposable
 
             // The fixture's incomplete upload must not expire as the fixture ages.
             ["BLEEPSTORE__LIMITS__UPLOAD_LEASE"] = "0",
+
+            // An aged fixture's scrub is due at once, and would conflict with those that tests start.
+            ["BLEEPSTORE__SCRUB__INTERVAL"] = "0",
         };
 
     /// <summary>Returns the environment variables for a pool of six disks.</summary>

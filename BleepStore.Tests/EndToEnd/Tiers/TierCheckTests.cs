@@ -106,6 +106,7 @@ public sealed class TierCheckTests
     [Fact]
     public async Task One_unreadable_blob_is_no_outage_of_its_tier()
     {
+        TestLinks.RequireSymbolicLinks();
         await using var site = await TieredSite.StartAsync();
         await site.Bucket.PutAsync("bad", TieredBucket.Infrequent);
         await site.Bucket.PutAsync("good", TieredBucket.Infrequent);

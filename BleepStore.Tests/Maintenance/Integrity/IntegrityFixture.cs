@@ -217,7 +217,8 @@ internal sealed record CheckOutcome(int ExitCode, IReadOnlyList<JsonObject> Find
         finding["kind"]!.GetValue<string>().ShouldBe(kind);
         finding["key"]?.GetValue<string>().ShouldBe(key);
         finding["blob"]?.GetValue<string>().ShouldBe(blob);
-        ExitCode.ShouldBe(finding["damage"]!.GetValue<bool>() ? ExitCodes.DamageFound : ExitCodes.Success);
+        var withoutDamage = kind == "blob-unreadable" ? ExitCodes.Failure : ExitCodes.Success;
+        ExitCode.ShouldBe(finding["damage"]!.GetValue<bool>() ? ExitCodes.DamageFound : withoutDamage);
         return finding;
     }
 }

@@ -121,6 +121,17 @@ public abstract class DiskContract : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_read_error_that_does_not_repeat_is_no_corruption()
+    {
+        var shard = await WriteAsync(Separate);
+        Rig.FilesOf("d").Fail(FileOperation.Read, 1, DiskErrors.Input);
+
+        await Should.ThrowAsync<StorageUnavailableException>(async () => await Disk.VerifyAsync(shard, Token));
+
+        (await Disk.VerifyAsync(shard, Token)).ShouldBe(ShardState.Intact);
+    }
+
+    [Fact]
     public async Task A_repair_replaces_a_truncated_file()
     {
         var shard = await WriteAsync(Separate);
@@ -201,6 +212,7 @@ public abstract class DiskContract : IAsyncLifetime
     [Fact]
     public async Task A_link_is_synced_writes_nothing_and_outlives_the_repair_and_deletion_of_its_source()
     {
+        TestLinks.RequireHardLinks();
         var (source, files) = (await WriteAsync(Separate), Rig.FilesOf("d"));
         var link = LinkOf(source);
         files.ResetCounts();
@@ -217,6 +229,7 @@ public abstract class DiskContract : IAsyncLifetime
     [Fact]
     public async Task A_packed_missing_or_corrupt_shard_is_not_linked()
     {
+        TestLinks.RequireHardLinks();
         var (packed, missing, corrupt) = (
             await WriteAsync(Packed),
             new Shard(NextId(), "", Separate),
@@ -238,6 +251,7 @@ public abstract class DiskContract : IAsyncLifetime
     [Fact]
     public async Task A_link_takes_up_the_space_of_a_copy_until_its_file_has_one_name()
     {
+        TestLinks.RequireHardLinks();
         const long Free = 1_500_000;
         var source = await WriteAsync(Separate);
         var (size, first, second) = (
@@ -264,6 +278,7 @@ public abstract class DiskContract : IAsyncLifetime
     [Fact]
     public async Task A_read_that_finds_corruption_reports_the_links_even_if_its_shard_is_deleted_next()
     {
+        TestLinks.RequireHardLinks();
         var source = await WriteAsync(Separate);
         var link = LinkOf(source);
         (await Disk.TryLinkAsync(source, link.Id, Token)).ShouldBeTrue();
@@ -282,6 +297,7 @@ public abstract class DiskContract : IAsyncLifetime
     [Fact]
     public async Task A_read_that_finds_corruption_after_its_shard_was_deleted_reports_the_links()
     {
+        TestLinks.RequireHardLinks();
         var (source, unrelated) = (await WriteAsync(Separate), await WriteAsync(Separate));
         var (link, path) = (LinkOf(source), FileOf(source));
         (await Disk.TryLinkAsync(source, link.Id, Token)).ShouldBeTrue();

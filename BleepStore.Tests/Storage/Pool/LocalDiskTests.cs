@@ -115,14 +115,14 @@ public sealed class LocalDiskTests : DiskContract
         var path = Directory.GetFiles(Rig.PathOf("d"), shard.Id.ToString(), SearchOption.AllDirectories).Single();
         Rig.FilesOf("d").BadStretches.Add((path, 0, 1));
         (await Disk.VerifyAsync(shard, Token)).ShouldBe(ShardState.Corrupt);
-        Disk.Status.Errors.ShouldBe(new DiskErrorCounts(Read: 1, Write: 0, Checksum: 0));
+        Disk.Status.Errors.ShouldBe(new DiskErrorCounts(Read: 2, Write: 0, Checksum: 0), "the read is repeated");
 
         Rig.FilesOf("d").BadStretches.Clear();
         await File.WriteAllBytesAsync(path, new byte[new FileInfo(path).Length], Token);
         (await Disk.VerifyAsync(shard, Token)).ShouldBe(ShardState.Corrupt);
         File.Delete(path);
         (await Disk.VerifyAsync(shard, Token)).ShouldBe(ShardState.Missing);
-        Disk.Status.Errors.ShouldBe(new DiskErrorCounts(Read: 1, Write: 0, Checksum: 1));
+        Disk.Status.Errors.ShouldBe(new DiskErrorCounts(Read: 2, Write: 0, Checksum: 1));
     }
 
     [Fact]
@@ -275,7 +275,7 @@ public sealed class LocalDiskTests : DiskContract
         Rig.FilesOf("d").Fail(FileOperation.Read, 1, DiskErrors.Input);
         Rig.FilesOf("d").Intercept = operation => operation == FileOperation.Write ? DiskErrors.Input() : null;
 
-        (await Disk.VerifyAsync(shard, Token)).ShouldBe(ShardState.Corrupt);
+        await Should.ThrowAsync<StorageUnavailableException>(async () => await Disk.VerifyAsync(shard, Token));
         await Rig.Set.ProbeAsync();
 
         Disk.Status.IsWritable.ShouldBeFalse();

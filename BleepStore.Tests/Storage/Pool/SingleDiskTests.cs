@@ -9,6 +9,7 @@ namespace BleepStore.Tests.Storage.Pool;
 public sealed class SingleDiskTests : IAsyncDisposable
 {
     private const int Length = 1000;
+    private const int Large = 300_000;
 
     private readonly TemporaryDirectory _directory = new();
     private readonly FakeTimeProvider _time = new();
@@ -141,6 +142,37 @@ public sealed class SingleDiskTests : IAsyncDisposable
         Directory.Move(Root, Root + ".away");
 
         await Should.ThrowAsync<StorageUnavailableException>(() => _disk.OpenAsync(absent, 0, Length, Token).AsTask());
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(Large)]
+    public async Task A_read_error_is_damage_only_if_it_repeats_on_a_working_device(int offset)
+    {
+        var blob = await _disk.WriteAsync(new BlobAddress("b", "k", _ids.Next()), new TestSource(Large), Large, Token);
+        _files.Fail(FileOperation.Read, offset == 0 ? 2 : 1, DiskErrors.Input);
+        (await FailAsync()).ShouldNotBeOfType<BlobCorruptException>("the error did not repeat");
+
+        var path = Directory.GetFiles(Root, blob.Id.ToString(), SearchOption.AllDirectories).Single();
+        _files.BadStretches.Add((path, offset, 1));
+        foreach (var broken in (FileOperation[])[FileOperation.Read, FileOperation.Write, FileOperation.Open])
+        {
+            _files.Intercept = operation => operation == broken ? DiskErrors.Input() : null;
+            (await FailAsync()).ShouldNotBeOfType<BlobCorruptException>($"every {broken} fails");
+        }
+
+        _files.Intercept = operation => operation == FileOperation.Write ? DiskErrors.Full() : null;
+        (await FailAsync()).ShouldBeOfType<BlobCorruptException>("a full disk works");
+        _files.Intercept = null;
+        (await FailAsync()).ShouldBeOfType<BlobCorruptException>();
+
+        async Task<Exception> FailAsync() => (await Record.ExceptionAsync(ReadAsync)).ShouldNotBeNull();
+
+        async Task ReadAsync()
+        {
+            await using var content = (await _disk.OpenAsync(blob, 0, Large, Token)).ShouldNotBeNull();
+            await content.CopyToAsync(Stream.Null, Token);
+        }
     }
 
     [Theory]

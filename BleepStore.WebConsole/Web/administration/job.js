@@ -22,7 +22,8 @@ function sentence(run) {
       .filter(Boolean)
       .join(' · ');
   const found = run.damaged ? `${number(run.damaged)} corrupt` : run.state === 'done' ? 'no corruption' : '';
-  return `${date(run.ended_at)}: ${[found, seen].filter(Boolean).join(', ')}.${run.failure ? ` ${run.failure}` : ''}`;
+  const reason = run.failure ?? (run.state === 'failed' && run.limitation && `Incomplete: ${run.limitation}`);
+  return `${date(run.ended_at)}: ${[found, seen].filter(Boolean).join(', ')}.${reason ? ` ${reason}` : ''}`;
 }
 
 const finding = f =>

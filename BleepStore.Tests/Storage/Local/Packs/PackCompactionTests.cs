@@ -159,6 +159,25 @@ public sealed class PackCompactionTests
     }
 
     [Fact]
+    public async Task An_outage_while_the_table_of_a_compacted_pack_is_loaded_loses_no_blob()
+    {
+        await using var store = new LocalStore(packs: Options);
+        var (_, live, _) = await MostlyDeadAsync(store);
+        await store.Packs.Compactor.PassAsync(Token);
+        await store.RestartAsync();
+        var reads = 0;
+
+        // The first read is that of the pack's header.
+        store.FileSystem.Intercept = operation =>
+            operation == FileOperation.Read && ++reads > 1 ? DiskErrors.Input() : null;
+        var error = await Should.ThrowAsync<IOException>(() => store.ReadAsync(live[0], 0, BlobLength));
+        store.FileSystem.Intercept = null;
+
+        error.ShouldNotBeOfType<BlobCorruptException>();
+        (await store.ReadAsync(live[0], 0, BlobLength)).ShouldBe(TestBytes.Make(BlobLength));
+    }
+
+    [Fact]
     public async Task A_pack_with_a_corrupt_blob_is_reported_in_every_pass_until_the_blob_is_deleted()
     {
         await using var store = new LocalStore(packs: Options);
