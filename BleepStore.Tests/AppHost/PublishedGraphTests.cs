@@ -48,6 +48,7 @@ public sealed class PublishedGraphTests
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_limited_reference_is_published_without_the_root_credentials()
     {
         using var manifest = await PublishAsync(graph =>

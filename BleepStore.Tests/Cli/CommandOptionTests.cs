@@ -158,6 +158,7 @@ public sealed class CommandOptionTests(TestServerFixture fixture) : IClassFixtur
         );
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_list_continues_after_the_first_page()
     {
         await using var server = await TestServer.StartAsync();

@@ -142,6 +142,7 @@ public sealed class EverydayCommandTests
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_server_that_did_not_take_the_last_backup_knows_it_and_its_age()
     {
         using var home = new TemporaryDirectory();

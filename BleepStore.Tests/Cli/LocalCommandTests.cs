@@ -247,6 +247,7 @@ public sealed class LocalCommandTests : IDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_wait_continues_after_a_failed_proof()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
@@ -306,6 +307,7 @@ public sealed class LocalCommandTests : IDisposable
     }
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData("auth: {secret_key: '${ONLY_THE_SERVICE_HAS_IT:?}'}")]
     [InlineData("auth: {secret_key_file: /run/credentials/absent.service/secret}")]
     public async Task A_stopped_server_is_awaited_although_only_the_service_has_its_secrets(string configuration)

@@ -31,6 +31,7 @@ public sealed class DistributedWorkTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _nodes.DisposeAsync();
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_node_rebuilds_its_shards_and_deletes_its_garbage(bool isEarlierRelease)

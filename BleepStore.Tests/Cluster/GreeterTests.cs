@@ -42,6 +42,7 @@ public sealed class GreeterTests : IDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_slow_peer_receives_all_greetings_on_one_connection()
     {
         _listener.Start();

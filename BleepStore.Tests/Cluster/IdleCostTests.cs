@@ -129,6 +129,7 @@ public sealed class IdleCostTests : IAsyncDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task No_node_sends_more_database_requests_with_16_nodes_than_with_4()
     {
         var (few, many) = (await CountDatabaseRequestsAsync(4), await CountDatabaseRequestsAsync(16));

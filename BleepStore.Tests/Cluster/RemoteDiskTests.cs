@@ -50,6 +50,7 @@ public sealed class RemoteDiskTests : IAsyncLifetime
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Requests_to_a_silent_node_fail_and_its_disks_return_when_it_responds()
     {
         var resumed = new TaskCompletionSource();
@@ -98,6 +99,7 @@ public sealed class RemoteDiskTests : IAsyncLifetime
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_node_without_its_disk_confirms_neither_absence_nor_deletion()
     {
         await Disk.WriteAsync(Shard.Id, new TestSource(Length), Length, isRepair: false, Token);

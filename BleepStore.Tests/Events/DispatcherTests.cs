@@ -70,6 +70,7 @@ public sealed class DispatcherTests : IAsyncDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_rejected_event_is_retried_and_then_dead_lettered_without_blocking_other_keys()
     {
         _settings = _settings with { MaxAttempts = 3 };
@@ -104,6 +105,7 @@ public sealed class DispatcherTests : IAsyncDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task An_unavailable_target_loses_no_events_and_uses_no_attempts()
     {
         _settings = _settings with { MaxAttempts = 1 };
@@ -123,6 +125,7 @@ public sealed class DispatcherTests : IAsyncDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Unacknowledged_events_are_sent_after_a_restart()
     {
         await using (Start())

@@ -16,6 +16,7 @@ public sealed class ListingScaleTests(ITestOutputHelper output)
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_page_does_the_same_work_among_8000_and_20000_keys_wherever_it_starts()
     {
         var few = await WorkAsync(8_000);

@@ -146,6 +146,7 @@ public abstract class MultipartContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Ten_thousand_parts_make_ten_manifest_chunks_searchable_by_offset_and_part_number()
     {
         await ExecuteAsync(Initiate("key", "u1"));

@@ -20,6 +20,7 @@ public sealed class SharedCostTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Database_request_counts_match_the_documentation()
     {
         await using var server = await DynamoServer.StartAsync();

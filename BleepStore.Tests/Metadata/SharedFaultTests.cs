@@ -50,6 +50,7 @@ public sealed class SharedFaultTests
     }
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData("ProvisionedThroughputExceededException")]
     [InlineData(InternalError)]
     public async Task Clients_get_503_during_a_database_outage_and_succeed_afterward(string fault)

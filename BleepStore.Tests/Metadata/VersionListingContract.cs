@@ -71,6 +71,7 @@ public abstract class VersionListingContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Pages_of_any_size_add_up_to_one_full_scan()
     {
         await VersioningAsync(isEnabled: true);

@@ -90,6 +90,7 @@ public sealed class AdminAuthorizationTests(AdminAuthorizationTests.Fixture fixt
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_user_cannot_change_the_keys_that_config_apply_made()
     {
         await using var site = new DeclaredSite { Configure = options => options.Set("server.compatibility", "minio") };

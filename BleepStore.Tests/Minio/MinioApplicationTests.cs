@@ -9,6 +9,7 @@ public sealed class MinioApplicationTests(MinioModeFixture fixture) : IClassFixt
     private TestServer Minio => fixture.Minio;
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task One_page_has_more_than_a_thousand_parts()
     {
         var bucket = await fixture.CreateBucketAsync();

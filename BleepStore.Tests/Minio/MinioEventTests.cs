@@ -147,6 +147,7 @@ public sealed class MinioEventTests(MinioModeFixture fixture) : IClassFixture<Mi
         ).Outcome.ShouldBe("400 " + code);
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_listener_receives_the_matching_events_of_its_bucket()
     {
         var (bucket, other) = (await fixture.CreateBucketAsync(), await fixture.CreateBucketAsync());
@@ -261,6 +262,7 @@ public sealed class MinioEventTests(MinioModeFixture fixture) : IClassFixture<Mi
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_stream_sends_pings_and_ends_when_the_server_stops()
     {
         await using var server = await TestServer.StartAsync(options =>

@@ -179,6 +179,7 @@ public sealed class TelemetryTests
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task An_unresponsive_collector_delays_neither_requests_nor_shutdown()
     {
         await using var receiver = await OtlpReceiver.StartAsync(answers: false);

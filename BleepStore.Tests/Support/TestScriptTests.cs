@@ -77,7 +77,7 @@ public sealed class TestScriptTests : IAsyncLifetime
 
     [Theory]
     [InlineData("true", "")]
-    [InlineData("echo text > docs/page.md", "core")]
+    [InlineData("echo text > docs/README.md", "core")]
     [InlineData("echo code > Code.cs", "build-previous-release build-release core upgrades packages")]
     [InlineData("export BLEEPSTORE_KILLS=1", "build-previous-release core upgrades packages")]
     public async Task A_change_repeats_the_parts_that_depend_on_it(string change, string calls)

@@ -17,6 +17,7 @@ public sealed class OidcSignInTests
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Only_a_valid_token_for_this_client_and_nonce_is_accepted()
     {
         await using var provider = await TestProvider.StartAsync();

@@ -48,6 +48,7 @@ public sealed class DisabledKeyTests : IDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task MinIO_self_service_cannot_enable_or_recreate_a_key_that_an_administrator_disabled()
     {
         await using var server = await StartAsync(options => WithAnn(options.Set("server.compatibility", "minio")));
@@ -84,6 +85,7 @@ public sealed class DisabledKeyTests : IDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_configured_key_stays_disabled_after_a_restart_until_its_secret_changes()
     {
         await using (var server = await StartAsync(WithAnn))

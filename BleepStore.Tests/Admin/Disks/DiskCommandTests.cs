@@ -122,6 +122,7 @@ public sealed class DiskCommandTests
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_drain_warns_that_the_code_changes_and_a_removed_disk_is_forgotten_without_a_restart()
     {
         await using var store = new PoolDeployment(disks: 5);
@@ -207,6 +208,7 @@ public sealed class DiskCommandTests
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Checks_fail_if_the_metadata_file_is_gone_or_a_disk_is_offline()
     {
         await using var store = new PoolDeployment(disks: 3, "2+1");

@@ -38,6 +38,7 @@ public sealed class FullPoolTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _store.DisposeAsync();
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Linked_copies_are_repaired_in_the_space_that_is_reserved_for_them()
     {
         _capacity = 1L << 30;
@@ -76,6 +77,7 @@ public sealed class FullPoolTests : IAsyncDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_directory_is_not_converted_while_its_linked_copies_would_fill_the_pool()
     {
         _store.Disks[0] = Path.Join(_store.Data, "objects");

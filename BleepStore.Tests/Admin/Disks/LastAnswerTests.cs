@@ -7,6 +7,7 @@ namespace BleepStore.Tests.Admin.Disks;
 public sealed class LastAnswerTests
 {
     [Fact]
+    [Part(Parts.Slow)]
     public async Task The_disks_of_a_pool_show_their_last_sync()
     {
         await using var store = new PoolDeployment(disks: 3, "2+1");

@@ -327,6 +327,7 @@ public sealed class MetadataLogTests : IAsyncDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_start_reads_only_the_end_of_a_long_log_and_still_recognizes_an_older_database()
     {
         const int RecordBytes = 1 << 20;

@@ -102,6 +102,7 @@ public sealed class MetadataSnapshotTests
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Without_the_log_deleted_data_is_freed_after_the_next_snapshot_and_unchanged_metadata_is_not_copied_again()
     {
         await using var store = new PoolDeployment(disks: 2, "1+1")
@@ -254,6 +255,7 @@ public sealed class MetadataSnapshotTests
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Leftover_snapshots_are_reported_and_a_restore_from_them_needs_force()
     {
         await using var store = new PoolDeployment(disks: 2, "1+1");

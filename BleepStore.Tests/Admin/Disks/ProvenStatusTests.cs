@@ -70,6 +70,7 @@ public sealed class ProvenStatusTests
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_check_finds_shards_that_were_lost_a_moment_ago_and_a_read_only_server_reports_them()
     {
         await using var store = new PoolDeployment(disks: 2);
@@ -165,6 +166,7 @@ public sealed class ProvenStatusTests
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_forced_claim_lets_a_server_continue_after_the_loss_of_all_its_disks()
     {
         await using var store = new PoolDeployment(disks: 2);

@@ -83,6 +83,7 @@ public sealed class BatchingConsoleLoggerProviderTests
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Shutdown_does_not_wait_for_a_stalled_reader()
     {
         using var output = new GatedStream();

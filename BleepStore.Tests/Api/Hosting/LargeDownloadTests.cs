@@ -19,6 +19,7 @@ public sealed class LargeDownloadTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData(false, 1)]
     [InlineData(true, 1)]
     [InlineData(true, 2)]

@@ -12,6 +12,7 @@ public sealed class HistoryClientsTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task One_server_answers_every_kind_of_request_consistently()
     {
         await using var server = await TestServer.StartAsync(options => options.IsDurable = false);

@@ -12,6 +12,7 @@ public sealed class ReadIndexModelTests
     private const int Steps = 1000;
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

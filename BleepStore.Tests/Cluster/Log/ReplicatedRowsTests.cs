@@ -49,6 +49,7 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Without_a_peer_a_node_waits_and_keeps_its_rows()
     {
         var other = _machines.Start(0);
@@ -129,6 +130,7 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_follower_resumes_after_an_interruption_without_missing_commits()
     {
         var (writer, reader) = (_machines.Start(0), _machines.Start(1));

@@ -111,6 +111,7 @@ public sealed class LinkedCopyTests : LinkedCopyTest
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_rewind_links_the_version_that_it_restores()
     {
         await StartAsync(disks: 1);
@@ -138,6 +139,7 @@ public sealed class LinkedCopyTests : LinkedCopyTest
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_backup_restores_each_copy_as_files_of_its_own_which_can_be_linked_again()
     {
         await StartAsync(disks: 1);
@@ -172,6 +174,7 @@ public sealed class LinkedCopyTests : LinkedCopyTest
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_scrub_compares_the_digests_of_a_copy_that_has_several_blobs()
     {
         await StartAsync(disks: 1);

@@ -11,6 +11,7 @@ public sealed class PoolLinkTests : LinkedCopyTest
     private static readonly byte[] Large = TestBytes.Make(LargeBytes);
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_scrub_reports_and_repairs_both_objects()
     {
         await StartWithCopyAsync(disks: 3);
@@ -25,6 +26,7 @@ public sealed class PoolLinkTests : LinkedCopyTest
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Corruption_that_a_read_of_one_object_finds_is_repaired_in_both()
     {
         await StartWithCopyAsync(disks: 3);

@@ -14,6 +14,7 @@ public sealed class TieredLinkTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Only_primary_storage_links_and_a_transition_of_one_copy_spares_the_others()
     {
         TestLinks.RequireHardLinks();

@@ -31,6 +31,7 @@ public sealed class FormatTests
     }
 
     [Theory]
+    [Part(Parts.Slow)]
     [MemberData(nameof(Fixtures), "pool-")]
     public async Task A_six_disk_pool_opens_intact_and_survives_the_loss_of_two_disks(string name)
     {
@@ -63,6 +64,7 @@ public sealed class FormatTests
     }
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData("1/killed")]
     [InlineData("2/stopped")]
     public async Task A_single_directory_store_that_gains_disks_stays_intact_and_converts(string name)
@@ -211,6 +213,7 @@ public sealed class FormatTests
     }
 
     [Theory]
+    [Part(Parts.Slow)]
     [MemberData(nameof(Fixtures), "backup-")]
     public async Task A_backup_restores_intact_and_accepts_new_snapshots(string name)
     {

@@ -18,6 +18,7 @@ public sealed class TierFormatTests
     public static TheoryData<string> Pools => FormatFixture.List("tiered-pool-");
 
     [Theory]
+    [Part(Parts.Slow)]
     [MemberData(nameof(Pools))]
     public async Task A_pool_with_a_shard_index_linked_copies_and_a_tier_opens_intact(string name)
     {

@@ -68,6 +68,7 @@ public sealed class BrokerRotationTests
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_webhook_that_forbids_the_old_token_gets_the_new_one_without_a_dead_letter()
     {
         var valid = "Bearer first";

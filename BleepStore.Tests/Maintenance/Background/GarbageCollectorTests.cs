@@ -19,6 +19,7 @@ public abstract class GarbageCollectorTests(ApiHost fixture)
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_slow_reader_gets_every_part_of_an_object_that_was_deleted_and_collected()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
@@ -29,6 +30,7 @@ public abstract class GarbageCollectorTests(ApiHost fixture)
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_slow_reader_holds_only_the_blobs_that_it_reads()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);

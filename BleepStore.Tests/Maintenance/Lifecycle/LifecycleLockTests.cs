@@ -28,6 +28,7 @@ public sealed class LifecycleLockTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _host.DisposeAsync();
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Neither_lifecycle_rules_nor_the_root_user_remove_a_locked_version()
     {
         var bucket = TestBucket.Unmade(_host);

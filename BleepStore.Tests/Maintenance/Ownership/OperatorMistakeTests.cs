@@ -186,6 +186,7 @@ public sealed class OperatorMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_missing_blob_degrades_health_until_a_scrub_finds_no_errors()
     {
         await _store.StartAsync();

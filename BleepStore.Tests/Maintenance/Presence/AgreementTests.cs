@@ -145,6 +145,7 @@ public sealed class AgreementTests : StoreTest<ObservedEngine>
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_difference_degrades_every_server_once_the_rollout_has_ended_and_clears_with_its_cause()
     {
         await using var first = await StartAsync("a");
@@ -220,6 +221,7 @@ public sealed class AgreementTests : StoreTest<ObservedEngine>
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_leader_of_an_earlier_release_raises_no_alarm()
     {
         await using var leader = await StartAsync("a", isEarlierRelease: true);

@@ -22,7 +22,11 @@ namespace BleepStore.Tests.Maintenance.Tiering;
 public sealed class TierMoverTests : IAsyncLifetime
 {
     private static readonly byte[] Body = TestBucket.Bytes(200_000);
-    private static readonly byte[][] Parts = [TestBucket.Bytes(5 << 20, seed: 2), TestBucket.Bytes(70_000, seed: 3)];
+    private static readonly byte[][] PartBodies =
+    [
+        TestBucket.Bytes(5 << 20, seed: 2),
+        TestBucket.Bytes(70_000, seed: 3),
+    ];
 
     private readonly TestTier _warm = new("warm", "STANDARD_IA", "ONEZONE_IA");
     private readonly TestTier _cold = new("cold", "GLACIER_IR", "GLACIER");
@@ -83,6 +87,7 @@ public sealed class TierMoverTests : IAsyncLifetime
     }
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData("plain")]
     [InlineData("AES256")]
     [InlineData("aws:kms")]
@@ -95,8 +100,8 @@ public sealed class TierMoverTests : IAsyncLifetime
         var old = (await _bucket.PutAsync("key", Body, encryption)).Header("x-amz-version-id")!;
         var upload = await _bucket.CreateUploadAsync("key", encryption);
         var (first, second) = (
-            await _bucket.PutPartAsync("key", upload, 1, Parts[0], key),
-            await _bucket.PutPartAsync("key", upload, 3, Parts[1], key)
+            await _bucket.PutPartAsync("key", upload, 1, PartBodies[0], key),
+            await _bucket.PutPartAsync("key", upload, 3, PartBodies[1], key)
         );
         await _bucket.CompleteAsync(
             "key",
@@ -117,7 +122,7 @@ public sealed class TierMoverTests : IAsyncLifetime
             );
 
             var after = await _bucket.GetAsync("key", key);
-            after.Body.SequenceEqual([.. Parts[0], .. Parts[1]]).ShouldBeTrue();
+            after.Body.SequenceEqual([.. PartBodies[0], .. PartBodies[1]]).ShouldBeTrue();
             foreach (
                 var header in new[] { "ETag", "Last-Modified", "x-amz-version-id", "x-amz-server-side-encryption" }
             )
@@ -146,7 +151,7 @@ public sealed class TierMoverTests : IAsyncLifetime
             "notification",
             $"<NotificationConfiguration><QueueConfiguration>{target}</QueueConfiguration></NotificationConfiguration>"
         );
-        await _bucket.PutInPartsAsync("key", Parts);
+        await _bucket.PutInPartsAsync("key", PartBodies);
 
         await SetRulesAsync(Rule(Current(1, "GLACIER")));
 
@@ -160,7 +165,7 @@ public sealed class TierMoverTests : IAsyncLifetime
             .GetProperty("object")
             .GetProperty("size")
             .GetInt64()
-            .ShouldBe(Parts.Sum(part => part.Length));
+            .ShouldBe(PartBodies.Sum(part => part.Length));
         record
             .GetProperty("lifecycleEventData")
             .GetProperty("transitionEventData")
@@ -184,7 +189,7 @@ public sealed class TierMoverTests : IAsyncLifetime
     [Fact]
     public async Task A_version_that_has_the_class_only_as_a_label_moves()
     {
-        await _bucket.PutInPartsAsync("key", Parts);
+        await _bucket.PutInPartsAsync("key", PartBodies);
         var (version, bucketId) = (
             await FindAsync("key"),
             (await _host.Metadata.FindBucketAsync(_bucket.Name, Token))!.BucketId
@@ -207,7 +212,7 @@ public sealed class TierMoverTests : IAsyncLifetime
     [Fact]
     public async Task A_half_recalled_version_counts_in_the_backlog_and_moves_back()
     {
-        await _bucket.PutInPartsAsync("key", Parts);
+        await _bucket.PutInPartsAsync("key", PartBodies);
         await SetRulesAsync(Rule(Current(1, "STANDARD_IA")));
         var version = await UntilClassAsync("key", "STANDARD_IA");
         await _bucket.SendAsync("DELETE", null, "lifecycle", null);
@@ -364,7 +369,7 @@ public sealed class TierMoverTests : IAsyncLifetime
     [Fact]
     public async Task The_old_parts_stay_until_a_reader_that_started_before_the_move_has_finished()
     {
-        await _bucket.PutInPartsAsync("key", Parts);
+        await _bucket.PutInPartsAsync("key", PartBodies);
         using (var reader = _host.Services.GetRequiredService<ReaderRegistry>().Enter(_host.Metadata.PublishedSequence))
         {
             reader.KeepOnly(HeldContent.Of(await FindAsync("key")));

@@ -43,6 +43,7 @@ public sealed class TierOwnershipTests : IAsyncLifetime
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_tier_can_be_removed_only_after_its_data_was_collected()
     {
         await _store.StartAsync();
@@ -133,6 +134,7 @@ public sealed class TierOwnershipTests : IAsyncLifetime
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_clone_cannot_claim_the_tier_of_a_running_store()
     {
         await using var provider = await TestServer.StartAsync();
@@ -157,6 +159,7 @@ public sealed class TierOwnershipTests : IAsyncLifetime
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Outdated_metadata_needs_its_own_claim_of_the_tier_and_keeps_the_later_blobs()
     {
         await _store.StartAsync();

@@ -55,6 +55,7 @@ public sealed class TierTokenTests : IAsyncDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_claim_that_cannot_write_the_owner_file_has_no_effect()
     {
         await using var original = await OpenAsync(_metadata);

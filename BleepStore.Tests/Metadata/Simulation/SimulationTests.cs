@@ -54,6 +54,7 @@ public sealed class SimulationTests
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     [Trait("Length", "long with BLEEPSTORE_LONG=1")]
     public async Task Relocations_and_epoch_changes_of_the_disk_pool_are_serializable()
     {

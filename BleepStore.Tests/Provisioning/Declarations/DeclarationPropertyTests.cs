@@ -31,6 +31,7 @@ public sealed class DeclarationPropertyTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _site.DisposeAsync();
 
     [Fact]
+    [Part(Parts.Slow)]
     public Task Every_change_was_planned_and_no_access_returns_without_a_warning() => RunAsync(seed: 70, steps: 30);
 
     [Theory]

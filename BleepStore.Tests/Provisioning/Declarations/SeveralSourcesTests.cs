@@ -51,6 +51,7 @@ public sealed class SeveralSourcesTests : IAsyncDisposable
     }
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData(false)]
     [InlineData(true)]
     public async Task An_unchanged_export_changes_nothing_now_or_at_the_next_restart(bool isAppliedAfterStartup)

@@ -111,6 +111,7 @@ public sealed class RestartOracleTests : IAsyncDisposable
     }
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData(1, null)]
     [InlineData(3, "storage")]
     public async Task Predicts_a_restart_with_unmounted_disks(int count, string? step)
@@ -144,6 +145,7 @@ public sealed class RestartOracleTests : IAsyncDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_conversion_to_a_pool_is_unverified()
     {
         await StartAsync();

@@ -13,6 +13,7 @@ public sealed class MemorySnapshotTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData("memory")]
     [InlineData("sqlite")]
     public async Task Objects_survive_a_restart_and_still_count_against_the_limit(string engine)

@@ -24,6 +24,7 @@ public sealed class AuditLogTests
 
     /// <summary>Sends every request that the server defines, so a new operation, action or route is tested without a change here.</summary>
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Every_operation_action_and_route_is_recorded_unless_it_only_reads_or_addresses_objects()
     {
         await using var server = await StartAsync();

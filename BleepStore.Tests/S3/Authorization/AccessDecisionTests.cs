@@ -74,6 +74,7 @@ public sealed class AccessDecisionTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _attack.DisposeAsync();
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task The_decision_table_matches_the_golden_file()
     {
         var table = new StringBuilder(

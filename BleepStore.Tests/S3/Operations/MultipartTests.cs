@@ -11,6 +11,7 @@ public abstract class MultipartTests(ApiHost fixture)
     private static readonly byte[] s_last = TestBucket.Bytes(1000, seed: 3);
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task The_part_list_defines_the_object_despite_unordered_replaced_and_unlisted_parts()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);

@@ -131,6 +131,7 @@ public sealed class IamRefusalTests(TestServerFixture fixture) : IClassFixture<T
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task An_account_has_at_most_three_hundred_groups()
     {
         var made = new List<string>();

@@ -69,6 +69,7 @@ public sealed class IamTests(TestServerFixture fixture) : IClassFixture<TestServ
         );
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Paging_returns_all_of_a_thousand_users()
     {
         const int Users = 1000;

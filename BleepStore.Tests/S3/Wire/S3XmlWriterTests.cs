@@ -17,6 +17,7 @@ public sealed class S3XmlWriterTests
     };
 
     [Fact]
+    [Part(Parts.Slow)]
     public void Every_character_is_written_as_the_framework_writes_it()
     {
         for (var code = 0; code <= 0x10FFFF; code++)

@@ -134,6 +134,7 @@ public sealed class GoogleCredentialTests : IAsyncLifetime
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Firestore_and_Cloud_Storage_read_the_credentials_file_again_when_its_key_is_revoked()
     {
         await using var google = await GcsServer.StartAsync();

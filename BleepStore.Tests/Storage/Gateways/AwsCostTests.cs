@@ -17,6 +17,7 @@ public sealed class AwsCostTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Provider_request_counts_match_the_documentation()
     {
         await using var upstream = await S3TestHost.StartAsync();

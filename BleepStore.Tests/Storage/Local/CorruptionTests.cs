@@ -10,6 +10,7 @@ public sealed class CorruptionTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Every_flipped_bit_of_a_small_blob_is_noticed()
     {
         await using var store = new LocalStore();

@@ -113,6 +113,7 @@ public sealed class ParallelScrubTests : PoolTest
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task The_rate_limits_all_disks_together()
     {
         await StartAsync("...", "1+2");

@@ -29,6 +29,7 @@ public sealed class PoolServerTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Six_directories_use_at_most_155_percent_and_survive_the_loss_of_any_two()
     {
         await using var server = await StartAsync("1 2 3 4 5 6", options => options.Set("storage.code", "4+2"));
@@ -111,6 +112,7 @@ public sealed class PoolServerTests : IDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_store_that_gains_disks_must_list_its_old_directory_and_then_converts()
     {
         await using (var single = await StartAsync(""))
@@ -161,6 +163,7 @@ public sealed class PoolServerTests : IDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_disk_with_an_old_ownership_token_causes_no_mismatch_but_old_metadata_does()
     {
         (await FindMismatchAsync()).ShouldBeNull();
@@ -185,6 +188,7 @@ public sealed class PoolServerTests : IDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_scrub_reports_a_corrupt_shard_offline_and_repairs_it_online()
     {
         await using (var server = await StartAsync("1 2 3"))

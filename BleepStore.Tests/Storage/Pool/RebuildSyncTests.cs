@@ -9,6 +9,7 @@ public sealed class RebuildSyncTests : PoolTest
     private const int Waiting = LocalObjectStorage.MaxConcurrentReplacements;
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_shard_that_waits_for_its_sync_makes_room_for_the_next_but_is_not_recorded()
     {
         await StartAsync("...", "1+1");

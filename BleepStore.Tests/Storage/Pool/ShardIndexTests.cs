@@ -18,6 +18,7 @@ public sealed class ShardIndexTests : PoolTest
     private IIndexCatalog Index => Catalog.Index;
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_disk_lists_its_sealed_late_moved_unordered_and_unsealed_blobs_once_and_in_order()
     {
         await StartAsync(".....", "1+1");

@@ -93,6 +93,7 @@ public sealed class BackupCommandTests : IDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_snapshot_is_consistent_under_continuous_writes()
     {
         const int kept = 20;
@@ -195,6 +196,7 @@ public sealed class BackupCommandTests : IDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_store_is_restored_to_another_engine_and_backend_and_serves_only_after_completion()
     {
         List<string> expected = [];
@@ -307,6 +309,7 @@ public sealed class BackupCommandTests : IDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Findings_and_restore_results_of_a_running_server_reach_the_command()
     {
         await using var server = await _bed.Source.StartAsync();

@@ -13,6 +13,7 @@ public sealed class BackupRecoveryTests : IDisposable
     public void Dispose() => _fixture.Dispose();
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_rolled_back_store_that_catches_up_does_not_prune_the_lost_history()
     {
         await _fixture.Source.ServeOneObjectAsync();
@@ -28,6 +29,7 @@ public sealed class BackupRecoveryTests : IDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_store_rolled_back_within_one_boot_does_not_prune_the_lost_history()
     {
         await using (var server = await _fixture.Source.StartAsync())
@@ -61,6 +63,7 @@ public sealed class BackupRecoveryTests : IDisposable
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task The_last_snapshot_with_the_root_key_is_kept_and_unlocks_newer_ones()
     {
         await _fixture.Source.ServeOneObjectAsync();

@@ -26,6 +26,7 @@ public sealed class BackupRunnerTests : BackupTest
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task An_interrupted_backup_keeps_earlier_snapshots_intact_and_resumes()
     {
         await PutAsync("before", 50_000);
@@ -94,6 +95,7 @@ public sealed class BackupRunnerTests : BackupTest
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Pruning_keeps_only_the_data_that_remaining_snapshots_need()
     {
         for (var round = 0; round < 4; round++)

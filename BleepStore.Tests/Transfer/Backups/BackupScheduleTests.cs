@@ -12,6 +12,7 @@ public sealed class BackupScheduleTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_failing_schedule_is_reported_until_its_own_target_works()
     {
         using var bed = new BackupFixture();

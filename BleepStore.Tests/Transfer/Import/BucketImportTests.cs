@@ -139,6 +139,7 @@ public sealed class BucketImportTests(ImportFixture fixture) : IClassFixture<Imp
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Parts_whose_numbers_have_gaps_keep_their_boundaries()
     {
         await Source.PutBucketAsync("gaps", Token);
@@ -230,6 +231,7 @@ public sealed class BucketImportTests(ImportFixture fixture) : IClassFixture<Imp
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Throttling_and_broken_connections_are_retried()
     {
         await Source.PutBucketAsync("flaky", Token);

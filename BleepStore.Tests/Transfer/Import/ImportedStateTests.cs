@@ -118,6 +118,7 @@ public sealed class ImportedStateTests(TestServerFixture fixture) : IClassFixtur
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Imported_versions_keep_working_after_a_restore_into_an_existing_bucket()
     {
         var store = new MigrationStore(_directory.Path, "store");

@@ -16,6 +16,7 @@ public sealed class RepeatedImportTests(ImportFixture fixture) : IClassFixture<I
     private AmazonS3Client Target => fixture.Target.Client;
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Changes_to_tags_locks_acls_and_settings_follow_the_source()
     {
         await Source.PutBucketAsync(
@@ -119,6 +120,7 @@ public sealed class RepeatedImportTests(ImportFixture fixture) : IClassFixture<I
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_new_object_with_an_old_timestamp_is_not_mistaken_for_a_local_deletion()
     {
         await Source.PutBucketAsync("dated", Token);

@@ -26,6 +26,7 @@ public sealed class MetaImportFileTests : MigrationTest
     }
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData("utf-8")]
     [InlineData("utf-16")]
     [InlineData("utf-16BE")]
@@ -98,6 +99,7 @@ public sealed class MetaImportFileTests : MigrationTest
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_store_imported_without_credentials_starts_only_with_its_root_key()
     {
         await CreateSourceAsync();

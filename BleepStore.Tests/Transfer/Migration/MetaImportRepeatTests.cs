@@ -38,6 +38,7 @@ public sealed class MetaImportRepeatTests : MigrationTest
     }
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData("--merge")]
     [InlineData("--replace")]
     public async Task An_old_export_neither_overwrites_newer_objects_nor_references_deleted_blobs(string mode)
@@ -61,6 +62,7 @@ public sealed class MetaImportRepeatTests : MigrationTest
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Pending_garbage_does_not_delete_data_that_an_import_brings_back()
     {
         await CreateSourceAsync();

@@ -10,6 +10,7 @@ public sealed class ReplicaRefillTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData("backfill")]
     [InlineData("resync")]
     public async Task A_lost_bucket_is_refilled_from_its_replicas_without_a_loop(string command)

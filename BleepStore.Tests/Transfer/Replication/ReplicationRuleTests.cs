@@ -301,6 +301,7 @@ public sealed class ReplicationRuleTests
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Verify_and_resync_handle_a_key_with_more_versions_than_they_keep_in_memory()
     {
         const int Run = CopyWindow.Size + 20;

@@ -63,6 +63,7 @@ public sealed class ReplicationWorkerTests
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task An_outage_rejects_no_write_and_loses_none()
     {
         await using var source = await StartAsync();

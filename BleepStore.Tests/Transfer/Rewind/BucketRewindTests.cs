@@ -45,6 +45,7 @@ public sealed class BucketRewindTests : RewindTest
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_multipart_object_keeps_its_parts_and_the_printed_time_undoes_the_rewind()
     {
         await StartAsync();

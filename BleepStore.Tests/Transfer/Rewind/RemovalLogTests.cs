@@ -95,6 +95,7 @@ public sealed class RemovalLogTests : RewindTest
     }
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_trimmed_log_leaves_the_time_before_it_uncertain(bool isTooOld)

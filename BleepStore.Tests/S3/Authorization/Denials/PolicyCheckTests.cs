@@ -182,6 +182,7 @@ public sealed class PolicyCheckTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Every_action_can_be_checked_and_mistakes_are_explained()
     {
         await using var site = await StartAsync();

@@ -43,6 +43,7 @@ public sealed class LdapParserTests
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task A_damaged_response_is_read_or_rejected_as_an_IO_error()
     {
         var (random, rejected) = (new Random(Seed), 0);

@@ -48,6 +48,7 @@ public sealed class OidcDiscoveryClientTests
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task An_untrusted_certificate_needs_its_thumbprint()
     {
         using var authority = Authority();

@@ -54,6 +54,7 @@ public sealed class BleepStoreDestinationTests(SitesFixture sites) : IClassFixtu
     }
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData(true)]
     [InlineData(false)]
     public async Task Replicas_keep_their_identity_in_any_order_of_arrival(bool isLocal)

@@ -13,6 +13,7 @@ public sealed class PlainS3DestinationTests(SitesFixture sites) : IClassFixture<
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task BleepStore_as_a_plain_server_gets_versions_markers_tags_and_locks() =>
         await ReplicateEverythingAsync(await sites.LinkAsync(isLocked: true, AsPlain));
 

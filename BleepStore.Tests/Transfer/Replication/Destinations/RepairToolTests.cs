@@ -38,6 +38,7 @@ public sealed class RepairToolTests(SitesFixture sites) : IClassFixture<SitesFix
     }
 
     [Theory]
+    [Part(Parts.Slow)]
     [InlineData(true)]
     [InlineData(false)]
     public async Task Resync_refills_an_emptied_bucket_whatever_state_each_key_is_in(bool isVersioned)
@@ -104,6 +105,7 @@ public sealed class RepairToolTests(SitesFixture sites) : IClassFixture<SitesFix
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Resync_replaces_a_withdrawn_copy_but_never_hides_another_writers_object()
     {
         var link = await LinkAsync(RemoteTarget.S3Protocol);
@@ -148,6 +150,7 @@ public sealed class RepairToolTests(SitesFixture sites) : IClassFixture<SitesFix
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Skipping_a_failing_version_frees_its_key_and_resync_sends_it_later()
     {
         var link = await LinkAsync(RemoteTarget.BleepStoreProtocol);
