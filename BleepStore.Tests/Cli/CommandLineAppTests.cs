@@ -66,7 +66,8 @@ public sealed class CommandLineAppTests
         errors
             .TrimEnd()
             .ShouldBe(
-                "bleepstore: There is no store: /nowhere/at-all/metadata.db does not exist. Pass the server's data directory or its --config file."
+                $"bleepstore: There is no store: {Path.GetFullPath("/nowhere/at-all/metadata.db")} does not exist. "
+                    + "Pass the server's data directory or its --config file."
             );
     }
 

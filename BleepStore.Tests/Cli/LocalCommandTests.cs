@@ -199,6 +199,7 @@ public sealed class LocalCommandTests : IDisposable
     [Fact]
     public async Task A_deleted_runtime_file_is_written_again_until_the_server_stops()
     {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows cannot delete the open runtime file.");
         var time = new FakeTimeProvider(TimeProvider.System.GetUtcNow());
         await using (await StartAsync("a", options => options.Time = time))
         {

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using BleepStore.Admin.Disks;
 using BleepStore.Admin.Routes;
 using BleepStore.Cluster;
@@ -211,6 +212,7 @@ public sealed class DiskCommandTests
     [Part(Parts.Slow)]
     public async Task Checks_fail_if_the_metadata_file_is_gone_or_a_disk_is_offline()
     {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows cannot move an open database.");
         await using var store = new PoolDeployment(disks: 3, "2+1");
         await store.StartAsync();
         await store.PutAsync("large", 600_000);
@@ -239,7 +241,7 @@ public sealed class DiskCommandTests
         await store.StartAsync();
 
         (await store.RunSuccessfullyAsync("disk", "list", "--check")).ShouldMatch(
-            $@"(?s)active .*{store.Objects}.*Object data: It has one copy.*Metadata: +It has one copy"
+            $@"(?s)active .*{Regex.Escape(store.Objects)}.*Object data: It has one copy.*Metadata: +It has one copy"
         );
         foreach (var verb in new[] { "add", "drain", "replace", "fail" })
         {

@@ -41,6 +41,7 @@ public sealed class FullPoolTests : IAsyncDisposable
     [Part(Parts.Slow)]
     public async Task Linked_copies_are_repaired_in_the_space_that_is_reserved_for_them()
     {
+        TestLinks.RequireHardLinks();
         _capacity = 1L << 30;
         await _store.StartAsync();
         await _store.PutAsync("source", Length);
@@ -80,6 +81,7 @@ public sealed class FullPoolTests : IAsyncDisposable
     [Part(Parts.Slow)]
     public async Task A_directory_is_not_converted_while_its_linked_copies_would_fill_the_pool()
     {
+        TestLinks.RequireHardLinks();
         _store.Disks[0] = Path.Join(_store.Data, "objects");
         _store.Settings["storage.disks.0"] = _store.Disks[0];
         var disks = _store

@@ -90,6 +90,11 @@ public sealed class RestartOracleTests : IAsyncDisposable
     [MemberData(nameof(ChangeNames))]
     public async Task Predicts_a_restart_after(string change)
     {
+        Assert.SkipWhen(
+            OperatingSystem.IsWindows()
+                && change is "an unusable metadata lock" or "an unusable storage lock" or "a deleted database",
+            "Windows cannot remove these files while the server runs."
+        );
         await StartAsync();
 
         Changes[change].Apply(_bed);

@@ -41,6 +41,7 @@ public sealed class PhysicalFileSystemTests : IDisposable
     [Fact]
     public void Space_is_preallocated_on_request()
     {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "The server preallocates only on Linux.");
         using var file = _files.CreateFile(_directory.Join("f"), 1_000_000);
         file.Length.ShouldBe(1_000_000);
     }
@@ -48,6 +49,7 @@ public sealed class PhysicalFileSystemTests : IDisposable
     [Fact]
     public void A_large_declared_size_does_not_occupy_the_disk()
     {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "The server preallocates only on Linux.");
         using var file = _files.CreateFile(_directory.Join("f"), 4 * PhysicalFileSystem.MaxPreallocationBytes);
         file.Length.ShouldBe(PhysicalFileSystem.MaxPreallocationBytes);
     }
@@ -55,6 +57,7 @@ public sealed class PhysicalFileSystemTests : IDisposable
     [Fact]
     public void Reserving_more_than_the_disk_has_leaves_nothing()
     {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "The server preallocates only on Linux.");
         long tooMuch = _files.FreeBytes(_directory.Path) + (1L << 36);
 
         Should.Throw<StorageFullException>(() => _files.CreateFile(_directory.Join("f"), tooMuch));

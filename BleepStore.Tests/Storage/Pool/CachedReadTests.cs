@@ -95,6 +95,7 @@ public sealed class CachedReadTests : IAsyncLifetime
     [Fact]
     public async Task A_verification_drops_the_cached_pages_but_a_read_or_a_link_does_not()
     {
+        TestLinks.RequireHardLinks();
         Files.Forgotten.Clear();
         await (await OpenPastBufferAsync()).DisposeAsync();
         (

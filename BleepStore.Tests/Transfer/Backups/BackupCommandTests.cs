@@ -215,7 +215,7 @@ public sealed class BackupCommandTests : IDisposable
             ["BLEEPSTORE__METADATA__ENGINE"] = "local",
             ["BLEEPSTORE__STORAGE__BACKEND"] = "sqlite",
         };
-        var notice = HoldNotice.ForCommand(CopyCause.Restored) + Environment.NewLine;
+        var notice = HoldNotice.ForCommand(CopyCause.Restored) + "\n";
         (await RunAsync("restore")).ShouldBe((ExitCodes.Success, notice));
         var (exitCode, errors) = await RunAsync("restore");
         exitCode.ShouldBe(ExitCodes.StoreUnavailable);

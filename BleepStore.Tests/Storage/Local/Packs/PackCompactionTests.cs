@@ -206,7 +206,7 @@ public sealed class PackCompactionTests
     {
         await using var store = new LocalStore(packs: Options);
         var (path, live, _) = await MostlyDeadAsync(store);
-        byte[] before = await File.ReadAllBytesAsync(path, Token);
+        byte[] before = ReadOpenPack();
         store.FileSystem.BadStretches.Add((path, store.PackOf(live[1]).Offset + at, 100));
 
         await store.Packs.Compactor.PassAsync(Token);
@@ -216,13 +216,21 @@ public sealed class PackCompactionTests
         store.FileSystem.Count(FileOperation.Create).ShouldBe(0);
         store.Packs.Compactor.Compactions.ShouldBe(0);
         store.Leftovers().ShouldBeEmpty();
-        (await File.ReadAllBytesAsync(path, Token)).ShouldBe(before);
+        ReadOpenPack().ShouldBe(before);
 
         // The disk may have recovered by the next start.
         store.FileSystem.BadStretches.Clear();
         await store.RestartAsync();
         await store.Packs.Compactor.PassAsync(Token);
         store.Packs.Compactor.Compactions.ShouldBe(1);
+
+        byte[] ReadOpenPack()
+        {
+            using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
+            var content = new byte[file.Length];
+            file.ReadExactly(content);
+            return content;
+        }
     }
 
     [Fact]
@@ -262,6 +270,7 @@ public sealed class PackCompactionTests
     [Fact]
     public async Task An_open_reader_is_unaffected_by_compaction_of_its_pack()
     {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows postpones compaction until the reader has finished.");
         await using var store = new LocalStore(packs: Options with { Threshold = 200_000, PackSizeBytes = 500_000 });
         var kept = await store.WriteAsync(150_000);
         var gone = new List<StoredBlob>();
