@@ -3,6 +3,7 @@
 #   ./release.sh [OPTIONS] DIRECTORY    Write the files to DIRECTORY, which must be empty or absent.
 # Options:
 #   --runtimes 'linux-x64 win-x64'      Build only these archives and images. The default is linux-x64 linux-arm64 osx-arm64 win-x64.
+#   --archives-only                     Build no packages, images or chart.
 #   --registry ghcr.io/OWNER            Make the chart pull its image from this registry.
 #   --base-image IMAGE                  Build the images on another ASP.NET Core base image.
 # Environment variables:
@@ -18,11 +19,12 @@ fail() {
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 supported="linux-x64 linux-arm64 osx-arm64 win-x64"
-runtimes=$supported registry='' base_image='' cache=${BLEEPSTORE_RELEASE_CACHE:-} output=''
+runtimes=$supported archives_only='' registry='' base_image='' cache=${BLEEPSTORE_RELEASE_CACHE:-} output=''
 while [[ $# -gt 0 ]]; do
     case $1 in
         -h | --help) sed -n '2,/^set /s/^# //p' "${BASH_SOURCE[0]}" && exit 0 ;;
         --runtimes) runtimes=${2:?--runtimes needs a value} && shift ;;
+        --archives-only) archives_only=yes ;;
         --registry) registry=${2:?--registry needs a value} && shift ;;
         --base-image) base_image=${2:?--base-image needs a value} && shift ;;
         -*) fail "Unknown option $1. Run $0 --help." ;;
@@ -87,19 +89,21 @@ build_image() {
     rm -r "$stage/image"
 }
 
-# Download first, because that step is the most likely to fail.
-for runtime in $runtimes; do
-    [[ $runtime != linux-* ]] || deploy/fetch-etcd.sh "$(etcd_architecture "$runtime")" "$stage/etcd-$runtime"
-done
+if [[ -z $archives_only ]]; then
+    # Download first, because that step is the most likely to fail.
+    for runtime in $runtimes; do
+        [[ $runtime != linux-* ]] || deploy/fetch-etcd.sh "$(etcd_architecture "$runtime")" "$stage/etcd-$runtime"
+    done
 
-echo "Building the chart and the NuGet packages of BleepStore $version"
-build_chart
-sdk pack BleepStore.sln "-p:PackageOutputPath=$output/"
+    echo "Building the chart and the NuGet packages of BleepStore $version"
+    build_chart
+    sdk pack BleepStore.sln "-p:PackageOutputPath=$output/"
+fi
 
 for runtime in $runtimes; do
     echo "Building the $runtime archive"
     build_archive "$runtime"
-    if [[ $runtime == linux-* ]]; then
+    if [[ $runtime == linux-* && -z $archives_only ]]; then
         echo "Building the $runtime images"
         build_image "$runtime" bleepstore
         build_image "$runtime" bleepstore-minio -p:MinioImage=true
