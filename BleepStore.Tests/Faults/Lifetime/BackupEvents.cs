@@ -14,7 +14,18 @@ internal static class BackupEvents
     {
         var isOffline = world.Chance(25);
         await (isOffline ? world.Store.StopAsync() : Task.CompletedTask);
+        string[] folders = ["packs", .. BackupDamage.MirroredFolders];
+        var before = BackupDamage.List(world, folders);
         await TakeAsync(world, isOffline);
+        if (world.Chance(60) || world.Plan.IsTour)
+        {
+            // The store still has everything that the new files hold, so the next backup can repair them.
+            string[] added = [.. BackupDamage.List(world, folders).Except(before, StringComparer.Ordinal)];
+            BackupDamage.Apply(world, world.Pick<string>(added));
+            await world.Store.ExpectAsync(ExitCodes.DamageFound, "backup", "verify");
+            await TakeAsync(world, isOffline);
+        }
+
         await world.Store.RunAsync("backup", "verify");
         await (isOffline ? world.Store.StartAsync() : Task.CompletedTask);
     }
@@ -70,7 +81,14 @@ internal static class BackupEvents
             await File.WriteAllBytesAsync(settings.RootKeyFile, key, Token);
         }
 
+        // The loss of one metadata file or manifest costs nothing.
+        var files = BackupDamage.List(world, BackupDamage.MirroredFolders);
+        var damaged = world.Pick<string>(
+            Array.FindAll(files, file => file.Contains(snapshot.Name, StringComparison.Ordinal))
+        );
+        var content = BackupDamage.Apply(world, damaged);
         await site.RunAsync("restore", settings.BackupTarget, "--snapshot", snapshot.Name);
+        await File.WriteAllBytesAsync(damaged, content, Token);
         await site.StartAsync();
         var model = snapshot.Model.Copy();
         if (keepsTier)
