@@ -7,7 +7,7 @@ namespace BleepStore.Transfer.Backups;
 
 /// <summary>
 /// Reports the <see cref="SnapshotMarks"/> in <c>backup.target</c> and in the folders of recent backups. It reads the targets, because any
-/// host can verify or repair one. An unavailable target keeps its last result.
+/// host can verify or repair one. An unavailable or unmounted target keeps its last result.
 /// </summary>
 internal sealed class BackupDamage(IMetadataStore metadata, BackupOptions options, Func<IBackupTarget> openTarget)
 {
@@ -37,7 +37,8 @@ internal sealed class BackupDamage(IMetadataStore metadata, BackupOptions option
 
     public async Task ReadAsync(IBackupTarget target, CancellationToken cancellationToken)
     {
-        if (await new BackupRepository(target).Marks.ListAsync(cancellationToken) is [.., var latest] marked)
+        var repository = new BackupRepository(target);
+        if (await repository.Marks.ListAsync(cancellationToken) is [.., var latest] marked)
         {
             var snapshots =
                 marked.Count == 1 ? $"Snapshot {latest} has" : $"{marked.Count} snapshots, up to {latest}, have";
@@ -45,7 +46,9 @@ internal sealed class BackupDamage(IMetadataStore metadata, BackupOptions option
                 $"{snapshots} missing or corrupt files in {target.Name}."
             );
         }
-        else
+        else if (
+            _findings.ContainsKey(target.Name) && !(await repository.ListSnapshotsAsync(cancellationToken)).IsEmpty
+        )
         {
             _findings.TryRemove(target.Name, out _);
         }

@@ -70,16 +70,15 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
             );
             foreach (var (file, length) in plan.StoredChunks)
             {
-                if (
-                    !plan.NeededChunks.Contains(BackupLayout.OriginalOf(file))
-                    && !BackupLayout.IsNewerThan(file, latest)
-                )
+                if (!plan.NeededChunks.Contains(BackupLayout.OriginalOf(file)) && MayDelete(file))
                 {
                     await DeleteAsync(new BackupFile(file, length), cancellationToken);
                 }
             }
 
-            await PrunePacksAsync(plan, latest, cancellationToken);
+            await PrunePacksAsync(plan, MayDelete, cancellationToken);
+
+            bool MayDelete(string name) => !BackupLayout.IsNewerThan(name, latest) && !policy.Protects(name);
         }
 
         return new PruneResult(
@@ -128,11 +127,15 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
         }
     }
 
-    private async Task PrunePacksAsync(RetentionPlan plan, string latest, CancellationToken cancellationToken)
+    private async Task PrunePacksAsync(
+        RetentionPlan plan,
+        Func<string, bool> mayDelete,
+        CancellationToken cancellationToken
+    )
     {
         var hasLosses = plan.Incomplete.Count > 0 || !plan.NeededEntries.IsIntact;
         var sparse = new List<CatalogPack>();
-        foreach (var pack in catalog.Packs.Where(pack => !BackupLayout.IsNewerThan(pack.File.Name, latest)))
+        foreach (var pack in catalog.Packs.Where(pack => mayDelete(pack.File.Name)))
         {
             // Keep corrupt packs while any snapshot is incomplete. They may hold the only remains of the snapshot's missing data.
             if ((!pack.HasIndex || pack.IsIntact == false) && hasLosses)
@@ -169,8 +172,20 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
         // Compaction needs free space, so it runs after the deletions.
         if (sparse.Count > 0)
         {
-            await CompactAsync(plan, sparse, cancellationToken);
+            try
+            {
+                await CompactAsync(plan, sparse, cancellationToken);
+            }
+            catch (BackupTargetException e) when (e.IsFull)
+            {
+                // The deletions stand, and the next prune compacts the rest.
+            }
+        }
+
+        if (_moves.Count > 0)
+        {
             await RecordMovesAsync(cancellationToken);
+            await CatalogCache.UpdateAsync(catalog, cancellationToken);
         }
 
         await MarkDamageAsync(plan, cancellationToken);
@@ -223,7 +238,6 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
             return;
         }
 
-        _freedBytes -= merged.Finish().Length;
         if (targetLock is not null)
         {
             var written = await catalog.WriteAsync(
@@ -234,6 +248,7 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
             sources.ForEach(source => _moves[source.Pack] = new PackMove(written, source.First, source.Kept));
         }
 
+        _freedBytes -= merged.Finish().Length;
         foreach (var source in sources)
         {
             await DeletePackAsync(source.Pack, cancellationToken);

@@ -150,7 +150,10 @@ internal sealed class BackupRunner(
 
         await AdoptEarlierSnapshotsAsync(repository, timeline, cancellationToken);
         await parent.ReportAsync(progress, cancellationToken);
-        var retention = settings.Keep is { } keep ? new RetentionPolicy(keep, manifest.Timeline) : null;
+        var salvaged = await metadata.FindPropertyAsync(PartialRestore.Property, cancellationToken);
+        var retention = settings.Keep is { } keep
+            ? new RetentionPolicy(keep, manifest.Timeline) { Salvaged = salvaged }
+            : null;
         await new TargetRepair(catalog, targetLock, progress).RunAsync(marked, retention, cancellationToken);
 
         progress.AddLimitation(

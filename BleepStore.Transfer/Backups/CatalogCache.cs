@@ -13,6 +13,14 @@ internal sealed class CatalogCache(BackupRepository repository)
 
     private readonly Dictionary<BackupFile, List<(BackupFile Pack, uint Checksum)>> _files = [];
 
+    /// <summary>Reads the cache afresh, and saves what it lacks. Requires the target's lock.</summary>
+    public static async Task UpdateAsync(PackCatalog catalog, CancellationToken cancellationToken)
+    {
+        var cache = new CatalogCache(catalog.Repository);
+        _ = await cache.ReadAsync(cancellationToken).CountAsync(cancellationToken);
+        await cache.SaveAsync(catalog, cancellationToken);
+    }
+
     /// <summary>Reads every cached index, with the state of its pack at the time. Skips damaged files.</summary>
     public async IAsyncEnumerable<(BackupFile Pack, BackupPackEntry[] Entries)> ReadAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken

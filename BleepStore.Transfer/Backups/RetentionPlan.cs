@@ -9,7 +9,16 @@ namespace BleepStore.Transfer.Backups;
 /// </param>
 /// <param name="Timeline">The only timeline to prune, or null for all.</param>
 /// <param name="MergeTimelines">True to treat all snapshots as one timeline.</param>
-internal sealed record RetentionPolicy(int Keep, string? Timeline = null, bool MergeTimelines = false);
+internal sealed record RetentionPolicy(int Keep, string? Timeline = null, bool MergeTimelines = false)
+{
+    /// <summary>
+    /// The snapshot that the store was partially restored from, if any. Its manifest may be lost and yet be found, so no file of that run or
+    /// an earlier one is deleted.
+    /// </summary>
+    public string? Salvaged { get; init; }
+
+    public bool Protects(string file) => Salvaged is not null && !BackupLayout.IsNewerThan(file, Salvaged);
+}
 
 /// <summary>
 /// Decides which snapshots can be removed and which files the remaining snapshots need, without deleting anything. A snapshot is removed
@@ -138,7 +147,12 @@ internal sealed class RetentionPlan(PackCatalog catalog, bool savesUsage)
             .Select(name => timelines.GetValueOrDefault(name))
             .LastOrDefault(timeline => timeline is not null)
             ?? Timelines.First;
-        return names.ToLookup(name => timelines.GetValueOrDefault(name, latest));
+
+        // That is only a guess if several copies have used the target. A prune of all timelines then keeps it, in a group of its own.
+        var isGuess = policy.Timeline is null && timelines.Values.Any(timeline => timeline != Timelines.First);
+        return names
+            .Where(name => timelines.ContainsKey(name) || !policy.Protects(BackupLayout.ManifestOf(name)))
+            .ToLookup(name => timelines.GetValueOrDefault(name, isGuess ? "" : latest));
     }
 
     /// <summary>

@@ -249,6 +249,9 @@ public sealed class BreakageTests : IAsyncDisposable
         await _store.StartAsync();
 
         (await _store.Server.RunCommandAsync("backup", "status")).ExitCode.ShouldBe(ExitCodes.Failure);
+        Directory.Move(target, target + "-unplugged");
+        (await _store.Server.RunCommandAsync("backup", "status")).ExitCode.ShouldBe(ExitCodes.Failure);
+        Directory.Move(target + "-unplugged", target);
         await ShouldCureAsync(StatusKinds.BackupDamaged, () => _store.Server.RunCommandAsync("backup", target));
     }
 

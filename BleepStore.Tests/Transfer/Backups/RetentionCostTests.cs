@@ -38,6 +38,26 @@ public sealed class RetentionCostTests : BackupTest
     }
 
     [Fact]
+    public async Task Compaction_waits_for_free_space_and_caches_its_new_pack()
+    {
+        await PutAsync("stays", 5_000);
+        await PutAsync("replaced");
+        await BackUpAsync();
+        await PutAsync("replaced", seed: 2);
+        await BackUpAsync();
+        Target.Writing = name =>
+            name.StartsWith("packs/", StringComparison.Ordinal)
+                ? throw BackupTargetException.Full("No space.")
+                : Task.CompletedTask;
+        (await PruneAsync(keep: 1)).Removed.ShouldHaveSingleItem();
+
+        Target.Writing = null;
+        (await PruneAsync(keep: 1)).FreedBytes.ShouldBeGreaterThan(20_000);
+
+        (await ListReadsAsync("packs/", new BackupSettings())).ShouldBeEmpty();
+    }
+
+    [Fact]
     public async Task A_pack_whose_index_differs_from_the_cache_is_not_deleted()
     {
         await PutAsync("a");

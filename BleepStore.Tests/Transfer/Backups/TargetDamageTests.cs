@@ -1,4 +1,6 @@
 using System.Text;
+using BleepStore.Maintenance.Ownership;
+using BleepStore.Metadata.Commands;
 using BleepStore.Tests.Support.Servers;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Backups.Targets;
@@ -76,6 +78,50 @@ public sealed class TargetDamageTests : BackupTest
         (await BackUpAsync(findings: 1)).GetTotals().Damaged.ShouldBe(1);
         await BackUpAsync(new BackupSettings(Keep: 2));
         await ShouldBeCuredAsync(snapshots: 2);
+    }
+
+    [Theory]
+    [InlineData("delete", 0)]
+    [InlineData("truncate", 1)]
+    public async Task A_partially_restored_store_keeps_the_files_of_a_snapshot_whose_manifest_is_lost(
+        string fault,
+        int findings
+    )
+    {
+        await PutAsync("a");
+        await BackUpAsync();
+        var file = FilesIn("snapshots").Single();
+        var manifest = Target.Files[file];
+        await DamageAsync(file, fault, 10);
+        await DamageAsync(BackupLayout.CopyOf(file), fault, 10);
+        var mark = new UpdateProperty
+        {
+            Time = TimeProvider.System.GetUtcNow(),
+            Name = PartialRestore.Property,
+            Expected = null,
+            Value = BackupLayout.RunOf(file),
+        };
+        await Store.ExecuteAsync(mark, Token);
+        await PutAsync("a", seed: 2);
+
+        await BackUpAsync(new BackupSettings(Keep: 1), findings: findings);
+
+        await Target.WriteAsync(file, manifest, Token);
+        await Target.WriteAsync(BackupLayout.CopyOf(file), manifest, Token);
+        await VerifyAsync(snapshots: 2);
+    }
+
+    [Fact]
+    public async Task Prune_keeps_a_snapshot_of_an_unknown_timeline_unless_the_timelines_are_merged()
+    {
+        await BackUpAsync();
+        await BackUpAsync(location: "restored");
+        var file = FilesIn("snapshots")[0];
+        await DamageAsync(file, "truncate", 10);
+        await DamageAsync(BackupLayout.CopyOf(file), "truncate", 10);
+
+        (await PruneAsync(keep: 1)).Removed.ShouldBeEmpty();
+        (await PruneAsync(keep: 1, mergeTimelines: true)).Removed.ShouldHaveSingleItem();
     }
 
     [Fact]
