@@ -61,6 +61,15 @@ internal static class RestoreCommand
         {
             key ??= RestoreRootKey.OpenOrGenerate(options, environment);
             salvage = CreateSalvage(survey, key, options, arguments.Time);
+            if (
+                (key.IsReplacement || survey.MayLackIdentities)
+                && options.Auth.SecretKey == CredentialOptions.DefaultSecretKey
+            )
+            {
+                Warn(
+                    "The root secret may be lost, and the well-known default would replace it. Set auth.secret_key before you start the server."
+                );
+            }
         }
 
         var report = new CheckReport(output, errors, arguments.IsJson);
@@ -157,6 +166,11 @@ internal static class RestoreCommand
             await errors.WriteLineAsync(warning);
         }
 
+        if (await manifests.FindWarningAsync(selector, cancellationToken) is { } later)
+        {
+            await errors.WriteLineAsync(later);
+        }
+
         var survey = await SnapshotSurvey.RunAsync(repository, manifest, cancellationToken);
         return survey.Missing.Count == 0 || choices.AllowsPartial
             ? survey
@@ -183,7 +197,22 @@ internal static class RestoreCommand
             );
         }
 
+        // The access key becomes the ID of a re-created root account, which must own the root user's buckets.
         var auth = options.Auth;
+        var isKeySet = options.Effective.Any(setting => setting is { Key: "auth.access_key", Origin: not null });
+        if (
+            survey is { MayLackIdentities: true, Owners.Count: > 0 }
+            && !isKeySet
+            && !survey.Owners.Contains(auth.AccessKey)
+        )
+        {
+            throw new CommandException(
+                ExitCodes.DamageFound,
+                "The snapshot may lack its root credentials, and the default account owns none of its buckets, so nothing was restored. "
+                    + "Set the store's auth.access_key and auth.secret_key, and restore again."
+            );
+        }
+
         var settings = new SalvageSettings(key.Key, auth.AccessKey, auth.SecretKey, options.Server.Region)
         {
             IsKeyless = key.IsReplacement,

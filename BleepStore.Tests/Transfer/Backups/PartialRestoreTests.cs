@@ -145,6 +145,38 @@ public sealed class PartialRestoreTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_restore_names_a_later_backup_that_has_no_manifest()
+    {
+        await Old.StartAsync();
+        await Old.RunSuccessfullyAsync("backup", Target, "--with-root-key");
+        await PutAsync("a");
+        await Old.RunSuccessfullyAsync("backup", Target);
+        var latest = Directory.GetFiles(Path.Join(Target, "snapshots")).Order(StringComparer.Ordinal).Last();
+        File.Delete(latest);
+        File.Delete(Path.Join(Target, "copies", "snapshots", Path.GetFileName(latest)));
+
+        var output = await New.RunSuccessfullyAsync("restore", Target);
+
+        output.ShouldContain($"--partial --snapshot {Path.GetFileNameWithoutExtension(latest)}");
+    }
+
+    [Fact]
+    public async Task Lost_identities_are_replaced_neither_by_defaults_nor_by_external_users()
+    {
+        _original.Use(new() { ["auth.access_key"] = "admin", ["auth.secret_key"] = Secret });
+        await Old.StartAsync();
+        await Old.StopAsync();
+        await BackUpAndLoseAsync(row => row.Record is CredentialRecord);
+        (await _restored.FailAsync("restore", Target, "--partial")).ShouldContain("Set the store's auth.access_key");
+
+        New.Settings["auth.oidc.providers.0.url"] = "https://127.0.0.1:9";
+        New.Settings["auth.oidc.providers.0.client_ids.0"] = "app";
+        (await _restored.FailAsync("restore", Target, "--partial")).ShouldContain("Remove auth.ldap");
+
+        Directory.GetFileSystemEntries(New.Home).ShouldBeEmpty();
+    }
+
+    [Fact]
     public async Task A_bucket_restore_needs_consent_only_if_the_damage_touches_its_prefix()
     {
         await Old.StartAsync();

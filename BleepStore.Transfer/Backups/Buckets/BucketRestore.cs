@@ -71,6 +71,11 @@ internal sealed class BucketRestore(
             report.AddNote(warning);
         }
 
+        if (await manifests.FindWarningAsync(settings.Snapshot, cancellationToken) is { } later)
+        {
+            report.AddNote(later);
+        }
+
         var source = await SnapshotBucket.GetAsync(
             repository,
             manifest,

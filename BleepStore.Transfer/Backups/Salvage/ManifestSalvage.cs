@@ -91,6 +91,25 @@ internal sealed partial class ManifestSalvage(BackupRepository repository, bool 
             );
     }
 
+    /// <summary>Returns a warning if the default selection passes over a later run, which may have lost its manifest.</summary>
+    public async Task<string?> FindWarningAsync(string? selector, CancellationToken cancellationToken)
+    {
+        if (selector is not null || await repository.ListSnapshotsAsync(cancellationToken) is not [.., var latest])
+        {
+            return null;
+        }
+
+        var later = await repository
+            .ListMirroredAsync(BackupLayout.Metadata, cancellationToken)
+            .Where(file => BackupLayout.IsNewerThan(file.Name, latest))
+            .Select(file => BackupLayout.RunOf(file.Name))
+            .LastOrDefaultAsync(cancellationToken);
+        return later is null
+            ? null
+            : $"Warning: the later backup {later} is unfinished or has lost its manifest. "
+                + $"To restore what it holds instead, pass --partial --snapshot {later}.";
+    }
+
     /// <summary>Returns a manifest in which each unknown chunk reads as damaged.</summary>
     /// <exception cref="BackupTargetException">Too little is left.</exception>
     private async Task<SnapshotManifest> RebuildAsync(string name, CancellationToken cancellationToken)
