@@ -5,7 +5,6 @@ using BleepStore.Configuration.Sections;
 using BleepStore.Configuration.Values;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Maintenance.Ownership;
-using BleepStore.Metadata.Records;
 using BleepStore.Provisioning.RootKeys;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Provisioning.Store;
@@ -184,35 +183,8 @@ internal static class RestoreCommand
         TimeProvider time
     )
     {
-        // These users need no stored record to sign in, so the restore has nothing to disable.
-        var hasExternalUsers =
-            options.ExternalUsers.Ldap is not null
-            || options.Declaration.Identities.Any(identity => identity.Kind == IdentityKind.OidcProvider);
-        if (survey.MayLackIdentities && hasExternalUsers)
-        {
-            throw new CommandException(
-                ExitCodes.DamageFound,
-                "The snapshot may lack policies that restricted LDAP or OpenID Connect users, so nothing was restored. "
-                    + "Remove auth.ldap and auth.oidc.providers, and restore again. Add them back after you have reviewed the policies."
-            );
-        }
-
-        // The access key becomes the ID of a re-created root account, which must own the root user's buckets.
+        SalvageRequirements.Check(survey, options);
         var auth = options.Auth;
-        var isKeySet = options.Effective.Any(setting => setting is { Key: "auth.access_key", Origin: not null });
-        if (
-            survey is { MayLackIdentities: true, Owners.Count: > 0 }
-            && !isKeySet
-            && !survey.Owners.Contains(auth.AccessKey)
-        )
-        {
-            throw new CommandException(
-                ExitCodes.DamageFound,
-                "The snapshot may lack its root credentials, and the default account owns none of its buckets, so nothing was restored. "
-                    + "Set the store's auth.access_key and auth.secret_key, and restore again."
-            );
-        }
-
         var settings = new SalvageSettings(key.Key, auth.AccessKey, auth.SecretKey, options.Server.Region)
         {
             IsKeyless = key.IsReplacement,

@@ -48,7 +48,9 @@ internal static class ClaimText
 
         yield return Choose(
             report,
-            "This store now holds nothing back. The claim deleted nothing.",
+            report.LeavesTiers
+                ? "The original keeps its tiers, because the restore was partial. Run 'bleepstore status'. The claim deleted nothing."
+                : "This store now holds nothing back. The claim deleted nothing.",
             "Nothing was changed, because this is a dry run."
         );
         if (report is { HasUnverifiedReplicas: true, DryRun: false })

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using BleepStore.Transfer.Backups;
 
 namespace BleepStore.Transfer.Moves;
@@ -21,6 +22,10 @@ internal sealed record ClaimReport(
 
     /// <summary>True if restored objects were due to expire, and waited for the claim.</summary>
     public bool ResumesExpiration { get; init; }
+
+    /// <summary>True if a tier stays with the original, because the restore was partial.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool LeavesTiers { get; init; }
 }
 
 /// <summary>A replication destination that waited for the claim.</summary>

@@ -82,6 +82,7 @@ internal sealed partial class StoreClaim(
         {
             HasUnverifiedReplicas = destinations.Count > 0 || wasUnverified,
             ResumesExpiration = holdsExpiration,
+            LeavesTiers = tiers.All.Any(tier => tier.IsLeftToOriginal),
         };
 
         static ClaimedDestination Describe(HeldDestination held) =>

@@ -177,6 +177,38 @@ public sealed class PartialRestoreTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_declared_role_does_not_replace_one_that_may_be_lost()
+    {
+        await Old.StartAsync();
+        await BackUpAndLoseAsync(row => row.Record is IdentityRecord);
+        New.Settings["auth.roles.0.name"] = "reader";
+        New.Settings["auth.roles.0.trust_policy"] = """
+            {"Version":"2012-10-17","Statement":[
+              {"Effect":"Allow","Action":"sts:AssumeRole","Principal":{"AWS":"arn:aws:iam::${root_account}:user/ann"}}]}
+            """;
+
+        (await _restored.FailAsync("restore", Target, "--partial")).ShouldContain("auth.roles, and restore again");
+
+        Directory.GetFileSystemEntries(New.Home).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_declared_policy_does_not_reopen_a_bucket_whose_settings_are_lost()
+    {
+        await Old.StartAsync();
+        await Old.RunSuccessfullyAsync("backup", Target);
+        await PutAsync("a");
+        await BackUpAndLoseAsync(row => row.Record is BucketRecord);
+        New.Settings.Remove("server.buckets.0");
+        New.Settings["server.buckets.0.name"] = Bucket;
+        New.Settings["server.buckets.0.public_read"] = "true";
+
+        (await _restored.FailAsync("restore", Target, "--partial")).ShouldContain($"nothing was restored: {Bucket}.");
+
+        Directory.GetFileSystemEntries(New.Home).ShouldBeEmpty();
+    }
+
+    [Fact]
     public async Task A_bucket_restore_needs_consent_only_if_the_damage_touches_its_prefix()
     {
         await Old.StartAsync();
@@ -270,7 +302,7 @@ public sealed class PartialRestoreTests : IAsyncDisposable
 
         (await _restored.FailAsync("restore", Target, "--without-root-key")).ShouldContain("This restore is partial");
         await New.StartAsync();
-        await New.RunSuccessfullyAsync("storage", "claim", "--all");
+        (await New.RunSuccessfullyAsync("storage", "claim", "--all")).ShouldContain("The original keeps its tiers");
         (await _restored.FailAsync("storage", "claim", "--tier", "cold")).ShouldContain("only partly restored");
         await _restored.FailAsync("orphans", "purge", "--tier", "cold", "--include-foreign");
         await New.RunAsync("backup", Target, "--keep", "1");
