@@ -25,6 +25,7 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
     private readonly BackupRepository _repository = catalog.Repository;
     private readonly Dictionary<CatalogPack, PackMove> _moves = [];
     private long _freedBytes;
+    private bool _hasFoundDamage;
 
     /// <summary>Prunes a backup target as a standalone operation, without running a backup.</summary>
     public static async Task<PruneResult> PruneAsync(
@@ -188,6 +189,11 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
             await CatalogCache.UpdateAsync(catalog, cancellationToken);
         }
 
+        if (_hasFoundDamage)
+        {
+            await plan.RecheckAsync(cancellationToken);
+        }
+
         await MarkDamageAsync(plan, cancellationToken);
     }
 
@@ -214,6 +220,7 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
             await catalog.VerifyAsync(pack, buffer, cancellationToken);
             if (ListNeeded(plan, pack).Count < needed.Count)
             {
+                _hasFoundDamage = true;
                 continue;
             }
 

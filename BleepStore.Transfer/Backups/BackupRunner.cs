@@ -124,9 +124,11 @@ internal sealed class BackupRunner(
             catalog.Packs.Select(pack => BackupLayout.RunOf(pack.File.Name)).Append(latest).Max(StringComparer.Ordinal)
         );
         var location = await GetLocationAsync(cancellationToken);
+        var salvaged = await metadata.FindPropertyAsync(PartialRestore.Property, cancellationToken);
+        var isFirst = latest is null && !await Timelines.HoldsSalvagedAsync(repository, salvaged, cancellationToken);
         var timeline = previous?.Timeline
             ?? await Timelines.FindPrunedAsync(repository, metadata, location, cancellationToken)
-            ?? (latest is null ? Timelines.First : run);
+            ?? (isFirst ? Timelines.First : run);
         var sequence = metadata.PublishedSequence;
         var (manifest, outage) = await CopyAsync(catalog, parent, run, settings, progress, cancellationToken);
         var bootBase = await Timelines.ReadBootBaseAsync(metadata, manifest.HighestBoot, cancellationToken);
@@ -150,7 +152,6 @@ internal sealed class BackupRunner(
 
         await AdoptEarlierSnapshotsAsync(repository, timeline, cancellationToken);
         await parent.ReportAsync(progress, cancellationToken);
-        var salvaged = await metadata.FindPropertyAsync(PartialRestore.Property, cancellationToken);
         var retention = settings.Keep is { } keep
             ? new RetentionPolicy(keep, manifest.Timeline) { Salvaged = salvaged }
             : null;

@@ -176,7 +176,7 @@ internal sealed class BlobCopier(
         CancellationToken cancellationToken
     )
     {
-        var (key, _, segment, offset, length, row) = piece;
+        var (key, _, segment, offset, length, _) = piece;
         var blob = ContentWriter.ToBlob(segment);
         if (segment.Tier is { } down && _outages.ContainsKey(down))
         {

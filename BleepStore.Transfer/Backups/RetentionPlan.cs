@@ -119,6 +119,21 @@ internal sealed class RetentionPlan(PackCatalog catalog, bool savesUsage)
         }
     }
 
+    /// <summary>Reads the rows of the kept snapshots again, to name those that depend on damage that was found after the plan was built.</summary>
+    public async Task RecheckAsync(CancellationToken cancellationToken)
+    {
+        _completeChunks.Clear();
+        await foreach (var manifest in catalog.Repository.ReadManifestsAsync(cancellationToken))
+        {
+            var wasComplete = !Removed.Contains(manifest.Name) && !Incomplete.Contains(manifest.Name);
+            if (wasComplete && await ReadUsageAsync(manifest, skipsKnownChunks: true, cancellationToken) is null)
+            {
+                Incomplete.Add(manifest.Name);
+                Corrupt.Add(manifest.Name);
+            }
+        }
+    }
+
     private async Task<ILookup<string, string>> GroupAsync(
         IReadOnlyList<string> names,
         RetentionPolicy policy,

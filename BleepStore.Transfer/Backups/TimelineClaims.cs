@@ -17,6 +17,15 @@ internal static class TimelineClaims
     public static async Task RequireUndisputedAsync(BackupRepository repository, CancellationToken cancellationToken)
     {
         var links = await repository.ReadLinksAsync(cancellationToken);
+        var files = await repository.ListRunsAsync(BackupLayout.Links, ".json", cancellationToken);
+        if (files.Find(timeline => !links.Contains(timeline)) is { } damaged)
+        {
+            throw new BackupTargetException(
+                $"{BackupLayout.Links}/{damaged}.json is damaged, so the latest snapshot may be from a replaced store. Nothing was restored. "
+                    + "Pass a name from 'bleepstore backup list' to --snapshot."
+            );
+        }
+
         var snapshots = links.All.Count == 0 ? [] : await ListAsync(repository, links, cancellationToken);
         foreach (var link in links.All.Reverse())
         {

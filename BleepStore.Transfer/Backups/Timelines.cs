@@ -97,6 +97,26 @@ internal static class Timelines
     }
 
     /// <summary>
+    /// Returns true if a target has files from before a partial restore. Their manifests may yet be found, so the restored store must not
+    /// join their timeline, <see cref="First"/>.
+    /// </summary>
+    public static async Task<bool> HoldsSalvagedAsync(
+        BackupRepository repository,
+        string? salvaged,
+        CancellationToken cancellationToken
+    )
+    {
+        if (salvaged is null)
+        {
+            return false;
+        }
+
+        return await repository
+            .ListMirroredAsync(BackupLayout.Metadata, cancellationToken)
+            .AnyAsync(file => !BackupLayout.IsNewerThan(file.Name, salvaged), cancellationToken);
+    }
+
+    /// <summary>
     /// Returns a warning if the selected snapshot may come from another copy of the store. There is no warning if the user selected the
     /// snapshot by its full name.
     /// </summary>

@@ -3,6 +3,7 @@ using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata.Commands;
 using BleepStore.Tests.Support.Servers;
 using BleepStore.Transfer.Backups;
+using BleepStore.Transfer.Backups.Salvage;
 using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Tests.Transfer.Backups;
@@ -66,6 +67,23 @@ public sealed class TargetDamageTests : BackupTest
     }
 
     [Fact]
+    public async Task Damage_that_compaction_finds_is_reported_and_remembered()
+    {
+        await PutAsync("a", 5_000);
+        await PutAsync("replaced");
+        await BackUpAsync();
+        var pack = FilesIn("packs").Single();
+        await PutAsync("replaced", seed: 2);
+        await BackUpAsync();
+        await DamageAsync(pack, "flip", 2_000);
+
+        var damaged = (await PruneAsync(keep: 1)).Corrupt.ShouldHaveSingleItem();
+
+        (await Repository.Marks.ListAsync(Token)).ShouldBe([damaged]);
+        FilesIn("packs").ShouldContain(pack);
+    }
+
+    [Fact]
     public async Task Damage_that_the_store_cannot_repair_is_reported_until_its_snapshot_is_pruned()
     {
         await PutAsync("a");
@@ -109,6 +127,27 @@ public sealed class TargetDamageTests : BackupTest
         await Target.WriteAsync(file, manifest, Token);
         await Target.WriteAsync(BackupLayout.CopyOf(file), manifest, Token);
         await VerifyAsync(snapshots: 2);
+
+        await BackUpAsync(new BackupSettings(Keep: 1));
+
+        FilesIn("snapshots").ShouldContain(file);
+        await VerifyAsync(snapshots: 2);
+    }
+
+    [Fact]
+    public async Task A_missing_manifest_is_rebuilt_from_the_remains_of_its_copy()
+    {
+        await BackUpAsync();
+        var first = await Repository.ReadManifestsAsync(Token).FirstAsync(Token);
+        var second = first with { Name = BackupLayout.NewRun(first.TakenAt, first.Name) };
+        await Repository.WriteManifestAsync(second, Token);
+        var file = BackupLayout.ManifestOf(second.Name);
+        await Target.DeleteAsync(file, Token);
+        await DamageAsync(BackupLayout.CopyOf(file), "flip", 0);
+
+        var rebuilt = await new ManifestSalvage(Repository, isAllowed: true).ReadAsync(second.Name, _ => { }, Token);
+
+        rebuilt.Metadata.ShouldHaveSingleItem().Hash.ShouldBe(first.Metadata[0].Hash);
     }
 
     [Fact]

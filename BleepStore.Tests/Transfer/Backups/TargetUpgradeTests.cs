@@ -2,7 +2,6 @@ using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
-using BleepStore.Storage;
 using BleepStore.Tests.EndToEnd.Upgrades;
 using BleepStore.Tests.Maintenance.Integrity;
 using BleepStore.Tests.Metadata;

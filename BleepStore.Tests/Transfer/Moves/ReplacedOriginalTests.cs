@@ -52,6 +52,23 @@ public sealed class ReplacedOriginalTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_damaged_record_of_a_claim_requires_a_choice()
+    {
+        await _original.StartAsync();
+        await ClaimCopyAsync(await BackUpAsync(_original));
+        var ofCopy = await BackUpAsync(_copy);
+        await BackUpAsync(_original);
+        var link = $"timelines/{ofCopy}.json";
+        await File.WriteAllTextAsync(Path.Join(Target, link), "{", TestContext.Current.CancellationToken);
+
+        var (exitCode, output) = await _restored.RunAsync("restore", Target);
+
+        exitCode.ShouldBe(ExitCodes.Failure);
+        output.ShouldContain($"{link} is damaged");
+        await _restored.RunSuccessfullyAsync("restore", Target, "--snapshot", ofCopy);
+    }
+
+    [Fact]
     public async Task Snapshots_from_before_the_claim_require_no_choice()
     {
         await _original.StartAsync();

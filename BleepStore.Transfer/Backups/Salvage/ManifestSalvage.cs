@@ -114,8 +114,8 @@ internal sealed partial class ManifestSalvage(BackupRepository repository, bool 
     /// <exception cref="BackupTargetException">Too little is left.</exception>
     private async Task<SnapshotManifest> RebuildAsync(string name, CancellationToken cancellationToken)
     {
-        var remains = await ReadTextAsync(BackupLayout.ManifestOf(name), cancellationToken);
-        var chunks = ListChunks(Garbage.Split(remains, count: 2)[0]);
+        var remains = await ReadRemainsAsync(BackupLayout.ManifestOf(name), cancellationToken);
+        var chunks = ListChunks(remains);
         await foreach (var file in repository.ListMirroredAsync(BackupLayout.Metadata, cancellationToken))
         {
             var position = Convert.ToUInt32(file.Name[^8..], fromBase: 16);
@@ -166,8 +166,9 @@ internal sealed partial class ManifestSalvage(BackupRepository repository, bool 
     private static string? FindValue(Regex field, string text) =>
         field.Match(text) is { Success: true } match ? match.Groups["value"].Value : null;
 
-    private static Dictionary<int, MetadataChunk> ListChunks(string text)
+    private static Dictionary<int, MetadataChunk> ListChunks(string remains)
     {
+        var text = Garbage.Split(remains, count: 2)[0];
         var chunks = new Dictionary<int, MetadataChunk>();
         var position = 0;
         var end = 0;
@@ -257,6 +258,14 @@ internal sealed partial class ManifestSalvage(BackupRepository repository, bool 
                 ? manifest.Metadata
                 : manifest.Metadata.Add(Unknown(manifest.Name, manifest.Metadata.Length)),
         };
+    }
+
+    /// <summary>Returns the more legible copy of a damaged manifest.</summary>
+    private async Task<string> ReadRemainsAsync(string file, CancellationToken cancellationToken)
+    {
+        var first = await ReadTextAsync(file, cancellationToken);
+        var second = await ReadTextAsync(BackupLayout.CopyOf(file), cancellationToken);
+        return ListChunks(second).Count > ListChunks(first).Count ? second : first;
     }
 
     private async Task<string> ReadTextAsync(string file, CancellationToken cancellationToken) =>
