@@ -116,6 +116,7 @@ public sealed class NatsSinkTests(SharedBrokers brokers) : EventSinkContract(bro
     }
 
     [Fact]
+    [RealDeadlines]
     public async Task A_stream_is_created_with_the_configured_replicas()
     {
         string[] routes = [.. Enumerable.Range(0, 3).Select(_ => $"nats://127.0.0.1:{TestPorts.Allocate()}")];

@@ -46,6 +46,7 @@ public sealed class BrokerRotationTests
 
     [Fact]
     [Part(Parts.Services)]
+    [RealDeadlines]
     public async Task NATS_gets_a_new_password()
     {
         using var files = new TemporaryDirectory();
