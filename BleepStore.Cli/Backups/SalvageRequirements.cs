@@ -1,6 +1,7 @@
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Metadata.Records;
+using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Rules.Policies;
 using BleepStore.Transfer.Backups.Salvage;
 
