@@ -31,7 +31,7 @@ matching_parts() {
     shift
     traits=$("$runner" -noLogo -noColor -list traits "$@") || { echo "$traits" >&2; return 1; }
     for part in $candidates; do
-        grep -q "^Part: .*\"$part\"" <<< "$traits" && echo "$part"
+        grep -q "^\"Part\": .*\"$part\"" <<< "$traits" && echo "$part"
     done
     return 0
 }

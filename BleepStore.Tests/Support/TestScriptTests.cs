@@ -99,6 +99,20 @@ public sealed class TestScriptTests : IAsyncLifetime
         Calls.ShouldBeEmpty();
     }
 
+    [Fact]
+    public async Task A_filter_selects_the_parts_in_which_the_real_runner_finds_it()
+    {
+        var output = await RunAsync(
+            """
+            work=bin runner=$RUNNER
+            source BleepStore.Tests/parts.sh
+            matching_parts 'core cluster clients matrix' -trait Area=ClientTests
+            """
+        );
+
+        output.ShouldBe("core\nclients\nmatrix\n");
+    }
+
     private async Task<string> RunAsync(string script, int exitCode = 0)
     {
         var command = new ToolCommand("bash", "-ec", $": > bin/calls\n{script}")
@@ -108,6 +122,8 @@ public sealed class TestScriptTests : IAsyncLifetime
             {
                 ["PATH"] = $"{Checkout}/bin:/usr/bin:/bin",
                 ["ROOT"] = RepositoryPaths.Root,
+                ["RUNNER"] = Path.Join(AppContext.BaseDirectory, "BleepStore.Tests"),
+                ["DOTNET_ROOT"] = Environment.GetEnvironmentVariable("DOTNET_ROOT") ?? "",
                 ["BLEEPSTORE_TEST_INSTALL"] = "no",
             },
         };
