@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using BleepStore.Admin.Status;
 using BleepStore.Cluster;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.S3.Authentication.Identities;

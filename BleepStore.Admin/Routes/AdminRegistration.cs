@@ -3,6 +3,7 @@ using BleepStore.Admin.Clustering;
 using BleepStore.Admin.Local;
 using BleepStore.Admin.Observability;
 using BleepStore.Admin.Observability.Metrics;
+using BleepStore.Admin.Status;
 using BleepStore.Configuration.Sources;
 using BleepStore.Minio;
 using BleepStore.S3.Authentication.Identities;
@@ -25,7 +26,6 @@ internal static class AdminRegistration
         services.AddSingleton<IAdminRoutes, ServerRoutes>();
         services.AddSingleton<InvalidPolicyWarnings>();
         services.AddHostedService(provider => provider.GetRequiredService<InvalidPolicyWarnings>());
-        services.AddSingleton<OverviewReader>();
         services.AddSingleton<IAdminRoutes, OverviewRoutes>();
         services.AddSingleton<IAdminRoutes, JobRoutes>();
         services.AddSingleton<IAdminRoutes, RestartRoutes>();

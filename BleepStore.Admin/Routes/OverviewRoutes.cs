@@ -1,3 +1,4 @@
+using BleepStore.Admin.Status;
 using BleepStore.Common;
 
 namespace BleepStore.Admin.Routes;

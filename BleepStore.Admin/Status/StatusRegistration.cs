@@ -14,6 +14,7 @@ internal static class StatusRegistration
         services.AddSingleton<ServerFindings>();
         services.AddSingleton<StoreServers>();
         services.AddSingleton<ExpiringKeys>();
+        services.AddSingleton<OverviewReader>();
         if (store is not { Cluster: null, Metadata.IsShared: true })
         {
             return;

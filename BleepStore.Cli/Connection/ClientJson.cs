@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using BleepStore.Admin.Disks;
 using BleepStore.Admin.Routes;
+using BleepStore.Admin.Status;
 using BleepStore.Cli.Disks;
 using BleepStore.Provisioning.Store.Declarations;
 

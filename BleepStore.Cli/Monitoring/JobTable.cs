@@ -1,6 +1,6 @@
 using System.Globalization;
 using BleepStore.Admin.Disks;
-using BleepStore.Admin.Routes;
+using BleepStore.Admin.Status;
 using BleepStore.Cli.Disks;
 
 namespace BleepStore.Cli.Monitoring;

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Net;
 using System.Text.Json;
 using BleepStore.Admin.Routes;
+using BleepStore.Admin.Status;
 using BleepStore.Cli.Clustering;
 using BleepStore.Cli.Connection;
 using BleepStore.Cli.Disks;

@@ -1,7 +1,6 @@
 using System.Globalization;
 using BleepStore.Admin.Disks;
 using BleepStore.Admin.Observability;
-using BleepStore.Admin.Routes;
 using BleepStore.Admin.Status;
 using BleepStore.Cli.Disks;
 using BleepStore.Cluster;

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using BleepStore.Admin.Disks;
 using BleepStore.Admin.Routes;
+using BleepStore.Admin.Status;
 using BleepStore.Api.CommandLine;
 using BleepStore.Cli.Connection;
 using BleepStore.Configuration;

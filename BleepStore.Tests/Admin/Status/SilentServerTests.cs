@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using BleepStore.Admin.Live;
 using BleepStore.Admin.Observability.Health;
-using BleepStore.Admin.Routes;
 using BleepStore.Admin.Status;
 using BleepStore.Maintenance.Background;
 using BleepStore.Metadata;

@@ -1,4 +1,3 @@
-using BleepStore.Admin.Routes;
 using BleepStore.Admin.Status;
 using BleepStore.Provisioning.Restart;
 using BleepStore.ServiceDefaults;

@@ -1,4 +1,4 @@
-using BleepStore.Admin.Routes;
+using BleepStore.Admin.Status;
 using BleepStore.Provisioning.Store;
 using BleepStore.Storage;
 using BleepStore.Storage.Tiers;

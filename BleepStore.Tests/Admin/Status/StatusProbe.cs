@@ -1,5 +1,5 @@
 using System.Text.Json;
-using BleepStore.Admin.Routes;
+using BleepStore.Admin.Status;
 using BleepStore.Api.CommandLine;
 using BleepStore.Cli.Connection;
 using BleepStore.Tests.Support.Servers;

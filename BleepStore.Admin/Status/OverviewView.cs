@@ -1,13 +1,12 @@
 using System.Text.Json.Serialization;
 using BleepStore.Admin.Disks;
 using BleepStore.Admin.Observability;
-using BleepStore.Admin.Status;
 using BleepStore.Cluster;
 using BleepStore.Common;
 using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.Transfer.Replication;
 
-namespace BleepStore.Admin.Routes;
+namespace BleepStore.Admin.Status;
 
 /// <summary>The response of <c>/admin/overview</c>, which <c>bleepstore status</c> and the console show. A part that could not be read is null.</summary>
 /// <param name="Health"><c>healthy</c> only if there are no <paramref name="Problems"/>; otherwise <c>degraded</c> or <c>unavailable</c>.</param>

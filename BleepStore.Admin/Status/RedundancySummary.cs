@@ -4,7 +4,7 @@ using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
 
-namespace BleepStore.Admin.Routes;
+namespace BleepStore.Admin.Status;
 
 /// <summary>The failures that a store survives, in one sentence. <see cref="RedundancyView"/> has the details.</summary>
 /// <param name="Level">

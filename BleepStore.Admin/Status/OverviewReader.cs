@@ -3,7 +3,6 @@ using BleepStore.Admin.Disks;
 using BleepStore.Admin.Observability;
 using BleepStore.Admin.Observability.Health;
 using BleepStore.Admin.Observability.Metrics;
-using BleepStore.Admin.Status;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Monitoring;
 using BleepStore.Common;
@@ -24,7 +23,7 @@ using BleepStore.Transfer.Moves;
 using BleepStore.Transfer.Replication;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
-namespace BleepStore.Admin.Routes;
+namespace BleepStore.Admin.Status;
 
 /// <summary>
 /// Reads the status of the whole store (ADR 68). It also returns while the database or the storage fails or hangs: a part that cannot be
