@@ -12,15 +12,7 @@ internal sealed class BufferingHandler(HttpMessageHandler inner, bool streamsObj
     /// <summary>Creates a client for the AWS SDK. It does not follow redirects.</summary>
 #pragma warning disable CA2000 // The client disposes its handlers.
     public static HttpClient CreateClient(TimeSpan timeout) =>
-        new(
-            new BufferingHandler(
-                new SocketsHttpHandler { AllowAutoRedirect = false, UseCookies = false },
-                streamsObjects: true
-            )
-        )
-        {
-            Timeout = timeout,
-        };
+        new(new BufferingHandler(new TransferHandler(TimeProvider.System), streamsObjects: true)) { Timeout = timeout };
 #pragma warning restore CA2000
 
     protected override async Task<HttpResponseMessage> SendAsync(

@@ -49,6 +49,9 @@ internal sealed class S3Endpoint(
     /// <summary>Whether the server has identified itself as MinIO.</summary>
     public bool IsMinio { get; private set; }
 
+    /// <summary>Whether the handler reads the drives of a MinIO server instead of sending requests.</summary>
+    public bool IsDrives { get; init; }
+
     public string UserAgent { get; init; } = "bleepstore-import";
 
     /// <summary>Sends a request once and returns a successful response without reading its body.</summary>

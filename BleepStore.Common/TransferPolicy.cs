@@ -1,0 +1,85 @@
+namespace BleepStore.Common;
+
+/// <summary>The retry policy of all transfers to and from one server (ADR 83). Thread-safe.</summary>
+/// <param name="onWaiting">Receives the failure when an outage begins, and null when it ends.</param>
+internal sealed class TransferPolicy(TransferLimits limits, TimeProvider time, Action<Exception?>? onWaiting = null)
+{
+    private long _responses;
+    private bool _isWaiting;
+    private volatile bool _hasGivenUp;
+
+    public TransferLimits Limits => limits;
+
+    /// <summary>Grows whenever the server shows that it is available.</summary>
+    public long Responses => Interlocked.Read(ref _responses);
+
+    /// <summary>True if an outage has outlasted the limit and continues. Other requests do not wait for it again.</summary>
+    public bool HasGivenUp => _hasGivenUp;
+
+    /// <summary>Starts counting the failures of one request. Call it before the first attempt.</summary>
+    public TransferRetry Begin() => new(this, time);
+
+    /// <summary>Repeats an attempt until it succeeds, or rethrows its last failure.</summary>
+    public async Task<T> RunAsync<T>(
+        Func<TransferRetry, Task<T>> attempt,
+        Func<Exception, TransferFault> classify,
+        CancellationToken cancellationToken
+    )
+    {
+        var retry = Begin();
+        while (true)
+        {
+            try
+            {
+                var result = await attempt(retry);
+                OnResponse();
+                return result;
+            }
+            catch (Exception e) when (!cancellationToken.IsCancellationRequested)
+            {
+                if (!await retry.WaitAsync(classify(e), e, cancellationToken))
+                {
+                    throw;
+                }
+            }
+        }
+    }
+
+    /// <summary>Records that the server is available.</summary>
+    public void OnResponse()
+    {
+        Interlocked.Increment(ref _responses);
+        _hasGivenUp = false;
+        if (Interlocked.Exchange(ref _isWaiting, false))
+        {
+            onWaiting?.Invoke(null);
+        }
+    }
+
+    /// <summary>Reports an outage once, however many requests wait for its end.</summary>
+    public void OnOutage(Exception cause)
+    {
+        if (!Interlocked.Exchange(ref _isWaiting, true))
+        {
+            onWaiting?.Invoke(cause);
+        }
+    }
+
+    public void GiveUp() => _hasGivenUp = true;
+}
+
+/// <summary>What a failed attempt means for the next one.</summary>
+internal enum TransferFault
+{
+    /// <summary>Another attempt would fail too, as with a wrong key or a missing object.</summary>
+    Permanent,
+
+    /// <summary>The fault may be in this request alone, so it gets only a few attempts.</summary>
+    Failed,
+
+    /// <summary>The connection failed or stalled, or the server is unavailable.</summary>
+    Unavailable,
+
+    /// <summary>The server asked for fewer requests.</summary>
+    Throttled,
+}
