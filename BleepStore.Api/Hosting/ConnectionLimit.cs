@@ -12,7 +12,12 @@ namespace BleepStore.Api.Hosting;
 /// <param name="overflow">
 /// An optional second limit. When <paramref name="maxConnections"/> is reached, additional connections count against the second limit.
 /// </param>
-internal sealed class ConnectionLimit(long maxConnections, ConnectionLimit? overflow = null)
+/// <param name="maxRequests">The maximum number of concurrent requests that the open connections may be able to carry.</param>
+internal sealed class ConnectionLimit(
+    long maxConnections,
+    ConnectionLimit? overflow = null,
+    long maxRequests = long.MaxValue
+)
 {
     /// <summary>The maximum number of replaced connections that may still be sending a response. If there are more, the oldest one is aborted.</summary>
     public const int MaxClosing = 16;
@@ -23,6 +28,20 @@ internal sealed class ConnectionLimit(long maxConnections, ConnectionLimit? over
     private readonly Lock _lock = new();
     private readonly LinkedList<Entry> _open = [];
     private readonly LinkedList<Entry> _closing = [];
+    private long _requests;
+
+    /// <summary>True if more than half of the connections are in use.</summary>
+    public bool IsCrowded => _open.Count > maxConnections / 2;
+
+    /// <summary>Counts an admitted connection as several requests instead of one. Idle connections are closed to make room.</summary>
+    /// <returns>False if there is no room.</returns>
+    public static bool TryMultiplex(ConnectionContext connection, int requests)
+    {
+        var (owner, node) = connection.Features.GetRequiredFeature<Admission>();
+        owner.Remove(node);
+        node.Value = node.Value with { Requests = requests };
+        return (owner.TryAdd(node) ?? owner.TryReplaceIdle(node)) is not null;
+    }
 
     /// <summary>
     /// Connection middleware that enforces the limit. Each connection must have a <see cref="ListenerFeature"/>. Register this middleware
@@ -46,6 +65,7 @@ internal sealed class ConnectionLimit(long maxConnections, ConnectionLimit? over
                 return;
             }
 
+            connection.Features.Set(new Admission(owner, node));
             try
             {
                 await next(connection);
@@ -75,17 +95,31 @@ internal sealed class ConnectionLimit(long maxConnections, ConnectionLimit? over
     {
         lock (_lock)
         {
-            if (_open.Count >= maxConnections)
+            if (_open.Count >= maxConnections || _requests + node.Value.Requests > maxRequests)
             {
                 return null;
             }
 
             _open.AddLast(node);
+            _requests += node.Value.Requests;
             return this;
         }
     }
 
     private ConnectionLimit? TryReplaceIdle(LinkedListNode<Entry> node)
+    {
+        while (TryCloseIdle())
+        {
+            if (TryAdd(node) is not null)
+            {
+                return this;
+            }
+        }
+
+        return null;
+    }
+
+    private bool TryCloseIdle()
     {
         Entry replaced;
         Entry? overdue = null;
@@ -93,12 +127,11 @@ internal sealed class ConnectionLimit(long maxConnections, ConnectionLimit? over
         {
             if (FindIdle() is not { } idle)
             {
-                return null;
+                return false;
             }
 
             replaced = idle.Value;
-            _open.Remove(idle);
-            _open.AddLast(node);
+            Remove(idle);
             _closing.AddLast(idle);
             if (_closing is { Count: > MaxClosing, First: { } oldest })
             {
@@ -119,7 +152,7 @@ internal sealed class ConnectionLimit(long maxConnections, ConnectionLimit? over
             // The connection has just ended.
         }
 
-        return this;
+        return true;
     }
 
     private LinkedListNode<Entry>? FindIdle()
@@ -150,6 +183,7 @@ internal sealed class ConnectionLimit(long maxConnections, ConnectionLimit? over
     {
         lock (_lock)
         {
+            _requests -= node.List == _open ? node.Value.Requests : 0;
             node.List?.Remove(node);
         }
     }
@@ -157,6 +191,9 @@ internal sealed class ConnectionLimit(long maxConnections, ConnectionLimit? over
     private sealed record Entry(
         ConnectionContext Connection,
         ListenerFeature Listener,
-        IConnectionLifetimeNotificationFeature Lifetime
+        IConnectionLifetimeNotificationFeature Lifetime,
+        int Requests = 1
     );
+
+    private sealed record Admission(ConnectionLimit Owner, LinkedListNode<Entry> Node);
 }

@@ -68,8 +68,10 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
     public void Configure(KestrelServerOptions kestrel)
     {
         S3Kestrel.Configure(kestrel);
-        var https = certificates?.ToHandshake();
-        var s3Limit = new ConnectionLimit(GetMaxConnections());
+        var s3Limit = CreateS3Limit();
+
+        // HTTP/1.1 costs less CPU time and has no window that slows distant uploads, but it needs a connection for each request.
+        var https = certificates?.ToHandshake(prefersHttp2: () => s3Limit.IsCrowded);
         kestrel.ApplicationServices.GetRequiredService<DrainState>().CloseConnections = s3Limit.CloseAll;
         Listen(
             kestrel,
@@ -96,7 +98,8 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
                 options.Server.AdminHost,
                 "server.admin_port",
                 adminPort,
-                https,
+                // With HTTP/1.1, a browser would send only six of the console's requests at once.
+                certificates?.ToHandshake(prefersHttp2: () => true),
                 adminLimit
             );
         }
@@ -159,16 +162,15 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
         return null;
     }
 
-    private long GetMaxConnections()
+    private ConnectionLimit CreateS3Limit()
     {
         var configured = options.Limits.MaxConnections is > 0 and var connections
             ? connections
             : GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / HeapBytesPerConnection;
-        return Math.Min(
-            configured,
-            DescriptorLimit.GetMaxConnections(options.Server.IsTls ? DescriptorLimit.StreamsPerConnection : 1)
-                ?? configured
-        );
+        const int streams = DescriptorLimit.StreamsPerConnection;
+        var maxConnections = Math.Min(configured, DescriptorLimit.GetMaxConnections(1) ?? configured);
+        var maxRequests = streams * DescriptorLimit.GetMaxConnections(streams);
+        return new ConnectionLimit(maxConnections, maxRequests: maxRequests ?? long.MaxValue);
     }
 
     private void Listen(
@@ -204,7 +206,9 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
                 {
                     decrypted = next;
                     return connection =>
-                        IsHttp2(connection) ? next(connection) : Http1Connection.ServeAsync(connection, next);
+                        IsHttp2(connection)
+                            ? ServeHttp2Async(connection, next)
+                            : Http1Connection.ServeAsync(connection, next);
                 });
             });
         }
@@ -245,6 +249,11 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
 
         await tls(connection);
     }
+
+    private static Task ServeHttp2Async(ConnectionContext connection, ConnectionDelegate next) =>
+        ConnectionLimit.TryMultiplex(connection, DescriptorLimit.StreamsPerConnection)
+            ? next(connection)
+            : Task.CompletedTask;
 
     private static bool IsHttp2(ConnectionContext connection) =>
         connection.Features.Get<ITlsApplicationProtocolFeature>()?.ApplicationProtocol.Span.SequenceEqual("h2"u8)

@@ -34,8 +34,10 @@ internal sealed class TlsCertificates
     /// Creates a callback that uses the current certificate. The method is not inlined, so that a server without TLS does not load the TLS
     /// types.
     /// </summary>
+    /// <param name="prefersHttp2">Chooses the protocol for a client that offers both.</param>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    public TlsHandshakeCallbackOptions ToHandshake() => new() { OnConnection = _ => ValueTask.FromResult(Current) };
+    public TlsHandshakeCallbackOptions ToHandshake(Func<bool> prefersHttp2) =>
+        new() { OnConnection = _ => ValueTask.FromResult(Offer(prefersHttp2())) };
 
     public X509Certificate2 Certificate => Current.ServerCertificateContext!.TargetCertificate;
 
@@ -96,6 +98,15 @@ internal sealed class TlsCertificates
             return false;
         }
     }
+
+    private SslServerAuthenticationOptions Offer(bool prefersHttp2) =>
+        new()
+        {
+            ServerCertificateContext = Current.ServerCertificateContext,
+            ApplicationProtocols = prefersHttp2
+                ? [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11]
+                : [SslApplicationProtocol.Http11, SslApplicationProtocol.Http2],
+        };
 
     private static bool IsUnusable(Exception e) =>
         e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException;

@@ -39,6 +39,57 @@ public sealed class ConnectionLimitTests
     }
 
     [Fact]
+    public async Task A_multiplexed_connection_counts_as_all_of_its_requests()
+    {
+        var limit = new ConnectionLimit(100, maxRequests: 5);
+        var busy = Open(limit, isBusy: true);
+        FakeConnection[] idle = [Open(limit, isBusy: false), Open(limit, isBusy: false)];
+        var shared = Open(limit, isBusy: true);
+
+        ConnectionLimit.TryMultiplex(shared, requests: 4).ShouldBeTrue();
+        idle.ShouldAllBe(connection => connection.IsClosing);
+        Open(limit, isBusy: true).IsAdmitted.ShouldBeFalse();
+        ConnectionLimit.TryMultiplex(busy, requests: 4).ShouldBeFalse();
+
+        _end.SetResult();
+        await Task.WhenAll(idle.Concat([busy, shared]).Select(connection => connection.Served));
+        ConnectionLimit.TryMultiplex(Open(limit, isBusy: true), requests: 6).ShouldBeFalse();
+        ConnectionLimit.TryMultiplex(Open(limit, isBusy: true), requests: 5).ShouldBeTrue();
+    }
+
+    [Fact]
+    public async Task With_TLS_only_the_admin_port_and_a_crowded_S3_port_prefer_HTTP_2()
+    {
+        using var files = new ServerHostTests.CertificateDirectory();
+        await using var server = await TestServer.StartAsync(options =>
+            options
+                .Set("server.tls.cert", files.CertificatePath)
+                .Set("server.tls.key", files.KeyPath)
+                .Set("limits.max_connections", "2")
+        );
+        using var first = CreateClient();
+        using var second = CreateClient();
+
+        (await NegotiateAsync(first, server.AdminEndpoint!)).ShouldBe(HttpVersion.Version20);
+        (await NegotiateAsync(first, server.Endpoint)).ShouldBe(HttpVersion.Version11);
+        (await NegotiateAsync(second, server.Endpoint)).ShouldBe(HttpVersion.Version20);
+
+        HttpClient CreateClient()
+        {
+            var handler = new SocketsHttpHandler { UseProxy = false };
+            handler.SslOptions.RemoteCertificateValidationCallback = (_, certificate, _, _) =>
+                certificate?.GetCertHashString() == files.Thumbprint;
+            return new HttpClient(handler) { DefaultRequestVersion = HttpVersion.Version20 };
+        }
+
+        static async Task<Version> NegotiateAsync(HttpClient client, Uri endpoint)
+        {
+            using var response = await client.GetAsync(endpoint, Token);
+            return response.Version;
+        }
+    }
+
+    [Fact]
     public void Replaced_connections_close_gracefully_unless_too_many_linger()
     {
         var limit = new ConnectionLimit(2);

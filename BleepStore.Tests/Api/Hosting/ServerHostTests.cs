@@ -339,7 +339,7 @@ public sealed class ServerHostTests
         protected override Task ExecuteAsync(CancellationToken stoppingToken) => work;
     }
 
-    private sealed class CertificateDirectory : IDisposable
+    internal sealed class CertificateDirectory : IDisposable
     {
         private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("bleepstore-tls-");
 
