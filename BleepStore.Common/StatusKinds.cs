@@ -480,6 +480,11 @@ internal static class StatusKinds
         Warning,
         Run("To finish its removal, run", "cluster remove {0}")
     );
+    public static readonly StatusKind NodeSlow = Define(
+        "node_slow",
+        Warning,
+        Read("Check that node's network link, disks and load.", "docs/reference/cluster.md#slow-nodes")
+    );
     public static readonly StatusKind EtcdUnsafe = Define(
         "etcd_unsafe",
         Warning,
