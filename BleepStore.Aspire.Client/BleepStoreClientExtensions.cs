@@ -1,5 +1,4 @@
 using Amazon;
-using Amazon.Runtime;
 using Amazon.Runtime.Telemetry;
 using Amazon.S3;
 using BleepStore.Aspire.Client;
@@ -108,7 +107,7 @@ public static class BleepStoreClientExtensions
     }
 
     // Without these settings, the SDK would search for AWS credentials and send the application's data to Amazon S3.
-    private static AmazonS3Client CreateClient(
+    private static EndpointS3Client CreateClient(
         string name,
         BleepStoreClientSettings settings,
         Action<AmazonS3Config>? configure
@@ -130,15 +129,7 @@ public static class BleepStoreClientExtensions
             );
         }
 
-        var config = new AmazonS3Config
-        {
-            ServiceURL = settings.Endpoint.AbsoluteUri,
-            AuthenticationRegion = settings.Region,
-            ForcePathStyle = true,
-
-            // The "auto" mode, which an environment variable can select, queries the EC2 metadata service.
-            DefaultConfigurationMode = DefaultConfigurationMode.Standard,
-        };
+        var config = new EndpointS3Config(settings.Endpoint, settings.Region, settings.CertificateSha256);
         if (!settings.DisableTracing)
         {
             config.TelemetryProvider = new DefaultTelemetryProvider();
@@ -147,6 +138,6 @@ public static class BleepStoreClientExtensions
         }
 
         configure?.Invoke(config);
-        return new AmazonS3Client(new BasicAWSCredentials(settings.AccessKey, settings.SecretKey), config);
+        return new EndpointS3Client(settings.AccessKey, settings.SecretKey, config);
     }
 }

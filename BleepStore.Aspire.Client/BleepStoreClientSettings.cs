@@ -18,6 +18,9 @@ public sealed class BleepStoreClientSettings
     /// <summary>The name of the referenced bucket, or null if the connection is for a whole store.</summary>
     public string? Bucket { get; set; }
 
+    /// <summary>The hexadecimal SHA-256 hash of the only server certificate to trust, or null to use the system's certificate authorities.</summary>
+    public string? CertificateSha256 { get; set; }
+
     /// <summary>Whether to omit the health check.</summary>
     public bool DisableHealthChecks { get; set; }
 

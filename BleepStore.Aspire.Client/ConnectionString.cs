@@ -33,6 +33,9 @@ internal static partial class ConnectionString
                 case ("BUCKET", { } value):
                     settings.Bucket = value;
                     break;
+                case ("CERTIFICATESHA256", { } value):
+                    settings.CertificateSha256 = value;
+                    break;
                 default:
                     throw Invalid(name);
             }
@@ -44,7 +47,7 @@ internal static partial class ConnectionString
 
     // Aspire inserts the secret key without quoting it, so a semicolon is a separator only before a known field or at the end.
     [GeneratedRegex(
-        @";(?=\s*(?:Endpoint|AccessKey|SecretKey|Region|Bucket)\s*=|$)",
+        @";(?=\s*(?:Endpoint|AccessKey|SecretKey|Region|Bucket|CertificateSha256)\s*=|$)",
         RegexOptions.IgnoreCase,
         matchTimeoutMilliseconds: 10_000
     )]
