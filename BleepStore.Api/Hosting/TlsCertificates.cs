@@ -13,17 +13,15 @@ namespace BleepStore.Api.Hosting;
 /// <summary>Loads and reloads the server's TLS certificate chain and private key from PEM files.</summary>
 internal sealed class TlsCertificates
 {
-    private readonly string _certificatePath;
-    private readonly string _keyPath;
+    private readonly Func<Pair> _read;
     private Pair _loaded;
     private Pair _seen;
     private bool _loadAttempted;
 
-    private TlsCertificates(string certificatePath, string keyPath)
+    private TlsCertificates(Func<Pair> read)
     {
-        _certificatePath = certificatePath;
-        _keyPath = keyPath;
-        _loaded = _seen = Read();
+        _read = read;
+        _loaded = _seen = read();
         Current = Load(_loaded);
     }
 
@@ -49,7 +47,11 @@ internal sealed class TlsCertificates
         var keyPath = server.TlsKey ?? "";
         try
         {
-            return new TlsCertificates(certificatePath, keyPath);
+            return new TlsCertificates(() =>
+                server.TlsPem is var (certificate, key)
+                    ? new(certificate, key)
+                    : new(DurableFile.ReadText(certificatePath), DurableFile.ReadText(keyPath))
+            );
         }
         catch (Exception e) when (IsUnusable(e))
         {
@@ -141,13 +143,11 @@ internal sealed class TlsCertificates
         }
     }
 
-    private Pair Read() => new(DurableFile.ReadText(_certificatePath), DurableFile.ReadText(_keyPath));
-
     private Pair Find()
     {
         try
         {
-            return Read();
+            return _read();
         }
         catch (Exception e) when (IsUnusable(e))
         {

@@ -70,6 +70,9 @@ internal sealed record ServerOptions
     /// <summary>PEM file with the certificate's private key.</summary>
     public required string? TlsKey { get; init; }
 
+    /// <summary>The PEM text of a certificate and its key, which an embedded server uses instead of the files. It has no setting.</summary>
+    public (string Certificate, string Key)? TlsPem { get; init; }
+
     /// <summary>How long shutdown waits for in-flight requests. This time starts after <see cref="DrainDelay"/>.</summary>
     public required TimeSpan ShutdownTimeout { get; init; }
 
@@ -85,7 +88,7 @@ internal sealed record ServerOptions
     /// <summary>The entries of <c>server.buckets</c> that have settings. <see cref="Buckets"/> holds the entries that are only a name.</summary>
     public ImmutableArray<DeclaredBucket> DeclaredBuckets { get; init; } = [];
 
-    public bool IsTls => TlsCertificate is not null;
+    public bool IsTls => TlsCertificate is not null || TlsPem is not null;
 
     public static ServerOptions Read(SettingReader settings, DeliverySettings queue)
     {

@@ -22,7 +22,8 @@ internal sealed partial class S3Pipeline(
     CorruptionReporter corruption,
     IMetadataStore metadata,
     TimeProvider time,
-    ILogger<S3Pipeline> logger
+    ILogger<S3Pipeline> logger,
+    IRequestInterceptor? interceptor = null
 )
 {
     private readonly RequestIds _requestIds = new();
@@ -47,6 +48,11 @@ internal sealed partial class S3Pipeline(
             if (RejectionDetails.AppliesTo(exchange, response))
             {
                 response = await rejections.AddAsync(exchange, response, context.RequestAborted);
+            }
+
+            if (interceptor is not null)
+            {
+                response = await interceptor.BeforeResponseAsync(exchange, response);
             }
 
             response = await writer.WriteAsync(context, exchange, response);
@@ -157,6 +163,11 @@ internal sealed partial class S3Pipeline(
                 exchange.Incoming = verified.Incoming;
                 exchange.Caller = verified.Caller;
                 exchange.Verified = verified;
+            }
+
+            if (interceptor is not null && await interceptor.BeforeOperationAsync(exchange) is { } replacement)
+            {
+                return replacement;
             }
 
             return await operations.RunAsync(exchange, verified, definition, handler, cancellationToken);
