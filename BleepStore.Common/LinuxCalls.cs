@@ -185,6 +185,16 @@ internal static partial class LinuxCalls
         return StatFileSystemCore(path, fields) == 0 ? checked((long)(fields[4] * fields[1])) : null;
     }
 
+    /// <summary>Counts the inodes of a file system. Returns null on error, or if it has no fixed number of them.</summary>
+    public static unsafe (long Free, long Total)? CountInodes(string path)
+    {
+        // f_files and f_ffree follow the five fields that FreeBytes names.
+        ulong* fields = stackalloc ulong[32];
+        return StatFileSystemCore(path, fields) == 0 && fields[5] is > 0 and <= long.MaxValue && fields[6] <= fields[5]
+            ? ((long)fields[6], (long)fields[5])
+            : null;
+    }
+
     /// <summary>Returns the lower half of the file system's ID, which is all that musl reports, or null on error.</summary>
     public static unsafe uint? FindFileSystemId(string path)
     {

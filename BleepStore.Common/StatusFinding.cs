@@ -26,6 +26,14 @@ internal sealed record StatusFinding(
     /// <summary>A risk that affects neither the verdict nor the exit code.</summary>
     public const string Warning = "warning";
 
+    /// <summary>The code of the finding that explains this one, and whose action comes first. Null if this is a cause itself.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? CausedBy { get; init; }
+
+    /// <summary>The job, the restart step or the one of the <see cref="StatusSubjects"/> that it concerns. It narrows the possible causes.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Subject { get; init; }
+
     /// <summary>True unless this is a warning. A severity of a newer release counts as a problem.</summary>
     [JsonIgnore]
     public bool IsProblem => Severity != Warning;
@@ -35,6 +43,18 @@ internal sealed record StatusFinding(
 
     /// <summary>Returns the message, followed by the action.</summary>
     public override string ToString() => $"{Message} {Action.Text}";
+}
+
+/// <summary>Values of <see cref="StatusFinding.Subject"/>. Servers exchange them, so they never change.</summary>
+internal static class StatusSubjects
+{
+    public const string Metadata = "metadata";
+    public const string Storage = "storage";
+    public const string Space = "space";
+    public const string ObjectData = "object_data";
+
+    /// <summary>A disk for object data that also holds the metadata.</summary>
+    public const string SharedDisk = "shared_disk";
 }
 
 /// <summary>The next step for a finding. It has either a command or a page.</summary>

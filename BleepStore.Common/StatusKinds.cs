@@ -22,7 +22,7 @@ internal static class StatusKinds
         "metadata_unavailable",
         Critical,
         Read(
-            "Make the database reachable, or restore the quorum. Put a changed password in its secret file, or else in the configuration and restart.",
+            "Make the database reachable. Put a changed password in its secret file, or else in the configuration and restart.",
             "docs/reference/health-checks.md"
         ),
         check: "metadata",
@@ -31,7 +31,7 @@ internal static class StatusKinds
     public static readonly StatusKind StorageUnavailable = Define(
         "storage_unavailable",
         Critical,
-        Read("Check the storage's mount, or its connection and credentials.", "docs/reference/health-checks.md"),
+        Read("Check the connection to the provider, and the credentials.", "docs/reference/health-checks.md"),
         check: "storage",
         blocksRestart: true
     );
@@ -66,7 +66,7 @@ internal static class StatusKinds
         "metadata_not_writable",
         Error,
         Read(
-            "Check that the database is reachable, is the primary, and is not read-only. A Raft cluster needs a quorum.",
+            "Check that the database is reachable, is the primary, and is not read-only.",
             "docs/reference/health-checks.md"
         ),
         check: "metadata_writes",
@@ -97,6 +97,32 @@ internal static class StatusKinds
         Error,
         Read("Delete objects, add space or lower storage.min_free.", "docs/operate/maintenance.md#full-disks")
     );
+    public static readonly StatusKind DiskLow = Define(
+        "disk_low",
+        Warning,
+        Read("Add space, or delete objects.", "docs/operate/maintenance.md#full-disks")
+    );
+    public static readonly StatusKind DiskErrors = Define(
+        "disk_errors",
+        Warning,
+        Read(
+            "Check its SMART data and the kernel log, and replace a failing drive. A restart resets the counts.",
+            "docs/operate/disks.md#replace-a-failed-disk"
+        )
+    );
+    public static readonly StatusKind RequestsFailing = Define(
+        "requests_failing",
+        Error,
+        Read(
+            "Fix that cause. To find the details, search the log for the request ID.",
+            "docs/operate/monitoring.md#logs"
+        )
+    );
+    public static readonly StatusKind ProgramReplaced = Define(
+        "program_replaced",
+        Error,
+        Read("Finish the update, and restart the server.", "docs/operate/upgrading.md")
+    );
     public static readonly StatusKind ClockSkewed = Define(
         "clock_skewed",
         Error,
@@ -121,8 +147,13 @@ internal static class StatusKinds
     public static readonly StatusKind ObjectDataCorrupt = Define(
         "object_data_corrupt",
         Error,
-        Run("Restore or delete the objects that the log names, and run", "check --deep"),
+        Run("Restore or delete the affected objects. To list any others and to confirm, run", "check --deep"),
         check: "object_data"
+    );
+    public static readonly StatusKind ScrubIncomplete = Define(
+        "scrub_incomplete",
+        Warning,
+        Run("Make the data readable, and run", "check --deep")
     );
 
     // Restarts and settings.
@@ -236,7 +267,7 @@ internal static class StatusKinds
     public static readonly StatusKind BackupFailed = Define(
         "backup_failed",
         Error,
-        Run("Fix the cause that the server log gives, and run", "backup"),
+        Run("Fix the cause, and run", "backup"),
         check: "backup"
     );
     public static readonly StatusKind BackupDamaged = Define(
@@ -368,7 +399,7 @@ internal static class StatusKinds
         "disk_offline",
         Error,
         Run(
-            "Bring the disk or its node back. If its drive is lost, mount an empty one at its path, and run",
+            "Mount or reconnect the disk. If its drive is lost, mount an empty one at its path, and run",
             "disk replace {0}"
         ),
         check: "disks",
@@ -444,17 +475,17 @@ internal static class StatusKinds
     public static readonly StatusKind QuorumLost = Define(
         "quorum_lost",
         Critical,
-        Read(
-            "Start the unreachable nodes, or make the database reachable.",
-            "docs/operate/cluster-recovery.md#node-failures"
-        ),
+        Read("Make the database reachable.", "docs/operate/cluster-recovery.md#node-failures"),
         check: "metadata",
         blocksRestart: true
     );
     public static readonly StatusKind NodeUnreachable = Define(
         "node_unreachable",
         Error,
-        Read("Start the node, or replace it if it is lost.", "docs/operate/cluster-recovery.md#node-failures"),
+        Read(
+            "Start or reconnect each node, or replace one that is lost.",
+            "docs/operate/cluster-recovery.md#node-failures"
+        ),
         check: "cluster",
         blocksRestart: true
     );

@@ -14,4 +14,7 @@ internal interface IOwnerFile
 
     /// <summary>Replaces the file atomically and durably.</summary>
     ValueTask WriteAsync(byte[] content, CancellationToken cancellationToken);
+
+    /// <summary>True if the last read found the disk out of place, so that its result says nothing about the owner.</summary>
+    bool WasUnmounted => false;
 }

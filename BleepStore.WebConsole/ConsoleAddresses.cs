@@ -28,6 +28,18 @@ internal sealed class ConsoleAddresses(ConsoleSettings console)
         _adminPort = admin?.Port;
     }
 
+    /// <summary>Returns the endpoint for S3 clients without a request. A listener on all interfaces gets the name of this host.</summary>
+    public string? DescribeS3(string listenHost)
+    {
+        if (console.S3Url is not null || _s3 is not { } s3)
+        {
+            return console.S3Url;
+        }
+
+        var host = listenHost is "*" or "0.0.0.0" or "::" or "[::]" ? Environment.MachineName : s3.Host;
+        return string.Create(CultureInfo.InvariantCulture, $"{s3.Scheme}://{host}:{s3.Port}");
+    }
+
     /// <summary>
     /// Returns the endpoint for S3 clients: the configured URL, or else the S3 port on the host that the given console request names. The
     /// latter is wrong if a proxy or container maps the ports.

@@ -49,6 +49,12 @@ internal sealed class DiskReporter(
         if (store.Pool is not { } pool)
         {
             var only = await DescribeStorageAsync(cancellationToken);
+            if (only.Online && FindFullStorage(only) is { } full)
+            {
+                only = only with { Full = true };
+                findings.Add(full);
+            }
+
             string[] problems = [.. findings.Select(finding => finding.Message).Append(only.Problem).OfType<string>()];
             if (only.Problem is { } cause)
             {
@@ -335,6 +341,19 @@ internal sealed class DiskReporter(
         {
             return CheckFindings.DescribeFailure("metadata", e.Message);
         }
+    }
+
+    // The health checks ignore full storage, because reads still work.
+    private StatusFinding? FindFullStorage(DiskView only)
+    {
+        if (DiskWatch.Measure(store, options) is [var disk])
+        {
+            return disk.FindFull();
+        }
+
+        return only.AvailableBytes == 0
+            ? StatusKinds.StorageFull.Create("The object storage is full, so uploads fail.")
+            : null;
     }
 
     private async ValueTask<DiskView> DescribeStorageAsync(CancellationToken cancellationToken)

@@ -21,6 +21,7 @@ using BleepStore.Storage.Pool.Disks;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Moves;
 using BleepStore.Transfer.Replication;
+using BleepStore.WebConsole;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace BleepStore.Admin.Status;
@@ -49,6 +50,9 @@ internal sealed class OverviewReader(
     InvalidPolicyWarnings policies,
     ExpiringKeys keys,
     StoreServers servers,
+    IEnumerable<IFindingSource> sources,
+    RequestFailures failures,
+    ConsoleAddresses addresses,
     ClusterMonitor? monitor = null
 )
 {
@@ -59,6 +63,7 @@ internal sealed class OverviewReader(
     public static readonly TimeSpan RestartTimeout = RestartMonitor.TimeLimit + TimeSpan.FromSeconds(15);
 
     private readonly long _started = time.GetTimestamp();
+    private readonly DeploymentAdvice _advice = new(options, hasPool: store.Pool is not null);
 
     /// <summary>Reads the status.</summary>
     /// <param name="verifies">True to verify the disks and tiers and to run the restart check first, instead of relying on their last results.</param>
@@ -76,6 +81,7 @@ internal sealed class OverviewReader(
         var readingMarks =
             verifies || backupDamage.Findings.Any() ? backupDamage.RefreshAsync(cancellationToken) : Task.CompletedTask;
         var refreshing = certificates.RefreshAsync(cancellationToken);
+        var measuring = Task.WhenAll(sources.Select(source => source.RefreshAsync(cancellationToken)));
         var counting = ReadPartAsync("the object counts", CountAsync, cancellationToken);
         var listing = ReadPartAsync("the disks", token => ReadDisksAsync(verifies, token), cancellationToken);
         var replicating = ReadPartAsync("the replication status", ListDestinationsAsync, cancellationToken);
@@ -113,7 +119,7 @@ internal sealed class OverviewReader(
         var destinations = await replicating;
         var access = await reviewing;
         var effects = await previewing;
-        await Task.WhenAll(refreshing, readingMarks);
+        await Task.WhenAll(refreshing, measuring, readingMarks);
 
         // A database that fails is one finding, however many parts need it.
         var databaseError = counts.Error ?? destinations.Error;
@@ -141,7 +147,7 @@ internal sealed class OverviewReader(
             found.Add(reduced);
         }
 
-        var findings = FindingList.Merge(found);
+        var findings = Arrange(found, cluster.Value);
         return new OverviewView(
             Judge(isServing, findings),
             [.. findings.Where(finding => finding.IsProblem).Select(ToText)],
@@ -178,6 +184,18 @@ internal sealed class OverviewReader(
     private static DeclaredChange[]? ListChanges(RestartEffects? effects) =>
         effects is { Changes.Length: > 0 } ? [.. effects.Changes.Take(FindingList.MaxPerCode)] : null;
 
+    private StatusFinding[] Arrange(List<StatusFinding> found, ClusterStatus? cluster)
+    {
+        var voters = cluster?.Nodes.Where(node => node.State is not ("learner" or "expected")).ToList() ?? [];
+        var lacksMajority =
+            options.Cluster is { UsesDatabase: false, Etcd: null }
+            && voters.Count(node => node.IsReachable) <= voters.Count / 2;
+        var folded = FindingCauses.Fold(FindingList.Merge(found.Select(_advice.Fit)), lacksMajority);
+        return Array.FindAll(folded, finding =>
+            !(finding.Servers.Contains(servers.OwnName, StringComparer.Ordinal) && failures.TryDismiss(finding))
+        );
+    }
+
     private string ToText(StatusFinding finding) =>
         finding.Servers.Length == 0 || finding.Servers.Contains(servers.OwnName, StringComparer.Ordinal)
             ? finding.ToString()
@@ -201,6 +219,7 @@ internal sealed class OverviewReader(
             checks.LastScrubbed
         )
         {
+            S3Url = addresses.DescribeS3(options.Server.Host),
             ScrubNote = scrub.CostlyMount is { } mount
                 ? $"Scheduled scrubs are off, because {mount.Path} is on {mount.Kind}, where reads may cost money. Set scrub.interval to turn them on."
                 : null,
@@ -324,12 +343,15 @@ internal sealed class OverviewReader(
             .. (view.MetadataNotes ?? []).Select(note => StatusKinds.MetadataCopyKept.Create(note)),
         ];
 
-        // A pool subtracts the reserve and reports full disks itself. The health checks ignore other full disks, because reads still work.
-        if (store.Pool is null && (available = SubtractReserve(available, total)) == 0)
+        var firstFull = findings.FindIndex(finding => finding.Code == StatusKinds.DiskFull.Code);
+        if (firstFull >= 0 && devices.TrueForAll(disk => disk.Full))
         {
-            findings.Add(StatusKinds.StorageFull.Create("The object storage is full, so uploads fail."));
+            var full = findings[firstFull];
+            findings[firstFull] = full with { Message = $"{full.Message} No other disk has space, so uploads fail." };
         }
 
+        // A pool subtracts the reserve itself.
+        available = store.Pool is null ? SubtractReserve(available, total) : available;
         var writable = store.Pool is null ? available : StorageGauges.FindFreeBytes(store.Storage);
         return new Space(view, new CapacitySummary(total, available, writable, metadata), findings);
     }

@@ -31,7 +31,7 @@ internal sealed record OverviewView(
     public const string Healthy = "healthy";
     public const string Unavailable = "unavailable";
 
-    /// <summary>Everything that needs attention on any server, worst first. Null from a server of version 0.4.0 or earlier.</summary>
+    /// <summary>Everything that needs attention on any server, each cause before its effects. Null from a server of version 0.4.0 or earlier.</summary>
     public StatusFinding[]? Findings { get; init; }
 
     /// <summary>The servers of the store, starting with the one that responded. Null from a server of version 0.4.0 or earlier.</summary>
@@ -66,6 +66,10 @@ internal sealed record ServerSummary(
     DateTimeOffset? LastScrub
 )
 {
+    /// <summary>The endpoint for S3 clients. Null from a server of version 0.5.0 or earlier.</summary>
+    [JsonPropertyName("s3_url")]
+    public string? S3Url { get; init; }
+
     /// <summary>Says why no scrub is scheduled although the configuration has an interval. Otherwise null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? ScrubNote { get; init; }

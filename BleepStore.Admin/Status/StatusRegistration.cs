@@ -1,7 +1,10 @@
+using BleepStore.Admin.Disks;
 using BleepStore.Admin.Live;
 using BleepStore.Admin.Observability.Health;
+using BleepStore.Admin.Observability.Metrics;
 using BleepStore.Maintenance.Presence;
 using BleepStore.Provisioning.Store;
+using BleepStore.S3.Pipeline;
 using BleepStore.ServiceDefaults;
 
 namespace BleepStore.Admin.Status;
@@ -15,6 +18,15 @@ internal static class StatusRegistration
         services.AddSingleton<StoreServers>();
         services.AddSingleton<ExpiringKeys>();
         services.AddSingleton<OverviewReader>();
+        services.AddSingleton<RequestFailures>();
+        services.AddSingleton<IRequestObserver>(provider => provider.GetRequiredService<RequestFailures>());
+        services.AddSingleton<IFindingSource>(ProgramFiles.OfProcess);
+        services.AddSingleton(LowSpaceLimit.Default);
+        services.AddSingleton<DiskWatch>();
+        services.AddSingleton<IGaugeSet>(provider => provider.GetRequiredService<DiskWatch>());
+        services.AddSingleton<IFindingSource>(provider => provider.GetRequiredService<DiskWatch>());
+        services.AddSingleton<IFindingSource>(provider => provider.GetRequiredService<RequestFailures>());
+        services.AddSingleton<IFindingSource, ScrubCoverage>();
         if (store is not { Cluster: null, Metadata.IsShared: true })
         {
             return;

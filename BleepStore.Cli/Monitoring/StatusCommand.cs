@@ -23,6 +23,10 @@ internal sealed class StatusCommand(CommandBuilder cli)
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     private readonly Option<bool> _json = new("--json") { Description = "Print the result as JSON" };
+    private readonly Option<bool> _verbose = new("--verbose")
+    {
+        Description = "Show every section in a terminal too, and describe the effects of each problem",
+    };
     private readonly Option<bool> _jobs = new("--jobs")
     {
         Description = "Also list each background job with its last success and last error",
@@ -41,7 +45,7 @@ internal sealed class StatusCommand(CommandBuilder cli)
         cli.CreateSearching(
             "status",
             "Show what needs attention on any server, and what to do. Exit with code 1 if there is a problem.",
-            [_json, _jobs, _wait, _timeout],
+            [_json, _verbose, _jobs, _wait, _timeout],
             cli.AdminUrl,
             RunAsync
         );
@@ -165,7 +169,7 @@ internal sealed class StatusCommand(CommandBuilder cli)
         var (view, json, server) = waits
             ? await WaitAsync(parsed, timeout, cancellationToken)
             : await QueryOnceAsync(parsed, cancellationToken);
-        await cli.PrintAsync(parsed.GetValue(_json) ? json : StatusScreen.Format(view, server));
+        await cli.PrintAsync(parsed.GetValue(_json) ? json : Format(view, server, parsed.GetValue(_verbose)));
         if (parsed.GetValue(_jobs) && !parsed.GetValue(_json))
         {
             await cli.PrintAsync(
@@ -179,6 +183,14 @@ internal sealed class StatusCommand(CommandBuilder cli)
         }
 
         return waits || view.Health == OverviewView.Healthy ? ExitCodes.Success : ExitCodes.Failure;
+    }
+
+    private string Format(OverviewView view, Uri server, bool isVerbose)
+    {
+        var isTerminal = cli.IsInteractive || (cli.Output == Console.Out && !Console.IsOutputRedirected);
+        return isTerminal && !isVerbose
+            ? StatusSummary.Format(view, cli.Time.GetUtcNow())
+            : StatusScreen.Format(view, server, isVerbose);
     }
 
     private async Task<Response> QueryOnceAsync(ParseResult parsed, CancellationToken cancellationToken)

@@ -7,19 +7,17 @@ using BleepStore.Cluster;
 using BleepStore.Common;
 using BleepStore.Configuration.Values;
 using BleepStore.Provisioning.Restart;
+using static BleepStore.Cli.Monitoring.StatusLayout;
 
 namespace BleepStore.Cli.Monitoring;
 
-/// <summary>Formats the output of <c>bleepstore status</c>. Its length does not depend on the number of disks or problems.</summary>
+/// <summary>Formats the full output of <c>bleepstore status</c>. Its length does not depend on the number of disks or problems.</summary>
 internal static class StatusScreen
 {
-    private const int LabelWidth = 12;
-    private const int TextWidth = 88;
     private const int BarWidth = 20;
     private const int MaxMessages = 6;
-    private const int MaxFindings = 10;
 
-    public static string Format(OverviewView view, Uri server)
+    public static string Format(OverviewView view, Uri server, bool isVerbose)
     {
         var about = view.Server;
         var readOnly = about.ReadOnly ? ", read-only" : "";
@@ -49,7 +47,7 @@ internal static class StatusScreen
             (
                 "Server",
                 [
-                    $"BleepStore {about.Version} at {server.GetLeftPart(UriPartial.Authority)}, up {Uptime(about.UptimeSeconds)}",
+                    $"BleepStore {about.Version} at {server.GetLeftPart(UriPartial.Authority)}, up {Age(about.UptimeSeconds)}",
                     $"Storage: {about.Storage}, metadata: {about.Metadata}, region: {about.Region}{readOnly}",
                 ]
             ),
@@ -74,16 +72,13 @@ internal static class StatusScreen
         string[] lines =
         [
             .. Label("Health", [DescribeHealth(view.Health, findings)]),
-            .. Label("Findings", DescribeFindings(findings, namesServers: view.Servers?.Length > 1)),
+            .. Label("Findings", FindingLines.Format(view, isVerbose)),
             .. sections.SelectMany(section =>
                 Label(section.Label, section.Paragraphs.OfType<string>().SelectMany(Wrap))
             ),
         ];
         return string.Join(Environment.NewLine, lines);
     }
-
-    private static IEnumerable<string> Label(string label, IEnumerable<string> lines) =>
-        lines.Select((line, index) => (index == 0 ? label : "").PadRight(LabelWidth) + line);
 
     private static string DescribeHealth(string health, StatusFinding[] findings)
     {
@@ -93,27 +88,6 @@ internal static class StatusScreen
         }
 
         return findings.Length == 0 ? "Healthy" : $"Healthy, with {Count(findings.Length, "warning")}";
-    }
-
-    private static IEnumerable<string> DescribeFindings(StatusFinding[] findings, bool namesServers)
-    {
-        foreach (var finding in findings.Take(MaxFindings))
-        {
-            var servers = namesServers && finding.Servers.Length > 0 ? $" on {string.Join(", ", finding.Servers)}" : "";
-            yield return DiskTable.Escape($"{finding.Severity.ToUpperInvariant()} {finding.Code}{servers}");
-            foreach (var line in Wrap(finding.Message))
-            {
-                yield return "  " + line.TrimStart();
-            }
-
-            // A wrapped command could not be pasted.
-            yield return DiskTable.Escape($"  Next: {finding.Action.Text}");
-        }
-
-        if (findings.Length > MaxFindings)
-        {
-            yield return $"... and {findings.Length - MaxFindings} more. Use --json to see all.";
-        }
     }
 
     private static string[] DescribeServers(KnownServer[] servers) =>
@@ -232,23 +206,6 @@ internal static class StatusScreen
         }
     }
 
-    private static IEnumerable<string> Wrap(string text)
-    {
-        var line = "";
-        foreach (var word in DiskTable.Escape(text).Split(' '))
-        {
-            if (line.Length > 0 && line.Length + 1 + word.Length > TextWidth)
-            {
-                yield return line;
-                line = " ";
-            }
-
-            line = line.Length == 0 ? word : $"{line} {word}";
-        }
-
-        yield return line;
-    }
-
     private static string[] Describe(ReplicationSummary replication)
     {
         var recoveryPoint = replication.RecoveryPoint is { } point ? DiskTable.Time(point) : "unknown";
@@ -281,15 +238,6 @@ internal static class StatusScreen
             { IsCounted: true } => $"{Count(replication.Pending, "change")} pending",
             { Pending: 0 } => "Backlog not counted yet",
             _ => $"At least {Count(replication.Pending, "change")} pending",
-        };
-
-    private static string Uptime(long seconds) =>
-        seconds switch
-        {
-            < 120 => Count(seconds, "second"),
-            < 2 * 3600 => Count(seconds / 60, "minute"),
-            < 2 * 86_400 => Count(seconds / 3600, "hour"),
-            _ => Count(seconds / 86_400, "day"),
         };
 
     private static string Count(long count, string noun) => RedundancyText.Count(count, noun);

@@ -11,7 +11,7 @@ internal sealed class JobsCondition(StoreJobs jobs) : IHealthCondition
     public string Name => "jobs";
 
     public IEnumerable<StatusFinding> ListFindings() =>
-        ListDegraded().Select(job => StatusKinds.JobFailing.Create(Describe(job)));
+        ListDegraded().Select(job => StatusKinds.JobFailing.Create(Describe(job)) with { Subject = job.Name });
 
     public string? FindProblem()
     {

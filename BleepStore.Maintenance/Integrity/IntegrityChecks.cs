@@ -16,6 +16,10 @@ namespace BleepStore.Maintenance.Integrity;
 /// </summary>
 internal sealed partial class IntegrityChecks : IHealthCondition
 {
+    private static readonly StatusFinding Corrupt = StatusKinds.ObjectDataCorrupt.Create(
+        "Object data is corrupt or missing."
+    );
+
     private readonly IMetadataStore _metadata;
     private readonly IObjectStorage _storage;
     private readonly ObjectReader _reader;
@@ -93,17 +97,31 @@ internal sealed partial class IntegrityChecks : IHealthCondition
     /// <summary>The blob after which the next scrub resumes, or null to start from the beginning.</summary>
     public BlobId? ScrubbedUpTo => Progress.After;
 
+    /// <summary>Why this process's last scrub failed or skipped data, if that is known.</summary>
+    public string? ScrubGap { get; private set; }
+
+    /// <summary>Why a scrub could not read a tier, or null if one has read the tiers since.</summary>
+    public string? TierGap { get; private set; }
+
     public string Name => "object_data";
 
-    private long Errors => Enum.GetValues<CorruptionSource>().Sum(_corruption.GetCount);
+    private bool HasErrors => _corruption.Total > Interlocked.Read(ref _clearedErrors) || Progress.HasErrors;
 
     /// <summary>
     /// Returns a problem if corrupt or missing object data has been found. The problem clears after a complete scrub finds no such data.
     /// </summary>
-    public IEnumerable<StatusFinding> ListFindings() =>
-        Errors > Interlocked.Read(ref _clearedErrors) || Progress.HasErrors
-            ? [StatusKinds.ObjectDataCorrupt.Create("Object data is corrupt or missing.")]
-            : [];
+    public IEnumerable<StatusFinding> ListFindings()
+    {
+        if (!HasErrors)
+        {
+            return [];
+        }
+
+        var names = string.Join(", ", _corruption.ListObjects(after: Interlocked.Read(ref _clearedErrors)));
+        return [names.Length == 0 ? Corrupt : Corrupt with { Message = $"{Corrupt.Message} Last found in: {names}" }];
+    }
+
+    public string? FindProblem() => HasErrors ? Corrupt.ToString() : null;
 
     /// <summary>Starts a scrub. Returns null if one is already running.</summary>
     /// <param name="bytesPerSecond">The read rate limit, or 0 for unlimited.</param>
@@ -187,7 +205,7 @@ internal sealed partial class IntegrityChecks : IHealthCondition
         ClientTraffic.Current = _clients;
         if (!settings.IsResumed)
         {
-            _errorsAtScrubStart = Errors;
+            _errorsAtScrubStart = _corruption.Total;
             Progress.Reset();
         }
         else if (Progress.IsPassFaulty)
@@ -214,7 +232,8 @@ internal sealed partial class IntegrityChecks : IHealthCondition
                 },
                 cancellationToken
             );
-            Progress.Finish(run.HasGaps);
+            Finish(run);
+            TierGap = readsTiers || settings.LeavesTiers ? null : TierGap;
             if (!run.HasGaps)
             {
                 Progress.ClearErrorsIfClean();
@@ -223,21 +242,23 @@ internal sealed partial class IntegrityChecks : IHealthCondition
 
             await ConfirmTiersAsync(owned, run, cancellationToken);
         }
-        catch (StorageUnavailableException)
-        {
-            run.IsStorageUnavailable = true;
-            throw;
-        }
         catch (UnreadTierException e)
         {
             // The scrub has covered primary storage, but it cannot clear errors that may be in the tier.
-            Progress.Finish(run.HasGaps);
+            Finish(run);
+            TierGap = e.Message;
             if (!isScheduled)
             {
                 throw;
             }
 
             run.AddLimitation(e.Message);
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            run.IsStorageUnavailable |= e is StorageUnavailableException;
+            ScrubGap = e.Message;
+            throw;
         }
         finally
         {
@@ -248,6 +269,13 @@ internal sealed partial class IntegrityChecks : IHealthCondition
 
             Progress.Save();
         }
+    }
+
+    private void Finish(CheckRun run)
+    {
+        Progress.Finish(run.HasGaps);
+        var skipped = run.Findings().FirstOrDefault(finding => finding.IsOutage);
+        ScrubGap = run.HasGaps ? skipped?.ToString() ?? run.Limitation : null;
     }
 
     // A check says nothing about a tier that its previous owner could still change when the check began.
@@ -271,7 +299,7 @@ internal sealed partial class IntegrityChecks : IHealthCondition
     {
         if (finding is { IsDataError: true, IsRepaired: false, IsOutage: false })
         {
-            _corruption.Add(source, finding.Blob);
+            _corruption.Add(source, finding.Blob, finding.Location.Key is null ? null : finding.Location.ToString());
             if (source == CorruptionSource.Scrub)
             {
                 Progress.RecordError(finding.Blob);

@@ -11,6 +11,9 @@ internal enum MismatchKind
 
     /// <summary>The owner file is missing, corrupt or older than the metadata.</summary>
     SuspectStorage,
+
+    /// <summary>The disk is out of place, so its owner is unknown. The storage's health check reports that.</summary>
+    Unmounted,
 }
 
 /// <summary>Why the metadata does not own its storage.</summary>

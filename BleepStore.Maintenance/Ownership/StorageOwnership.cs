@@ -237,6 +237,11 @@ internal sealed class StorageOwnership(
             mismatch = settings.FindMismatch(marker, TokensOf(slots, marker));
         }
 
+        if (mismatch is not null && settings.Tier is null && file!.WasUnmounted)
+        {
+            mismatch = new(MismatchKind.Unmounted, "The storage directory was unmounted or replaced.");
+        }
+
         Marker = marker;
         Turns.Observe(marker.Token, TokensOf(slots, marker).LastOrDefault());
         mismatch = Combine(mismatch, slots.Where(slot => slot.Key != marker.Slot));
@@ -289,6 +294,11 @@ internal sealed class StorageOwnership(
 
     private string Describe(OwnershipMismatch found)
     {
+        if (found.Kind == MismatchKind.Unmounted)
+        {
+            return $"{found.Cause} Nothing is deleted from storage until it is back.";
+        }
+
         var advice = History?.Advice is { } text ? text + " " : "";
         var command = found.Kind == MismatchKind.Unclaimed ? "storage claim --all" : "storage claim";
         return $"{found.Cause} {advice}Nothing is deleted from storage. Reconnect the matching metadata and storage, "

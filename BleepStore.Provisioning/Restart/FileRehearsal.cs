@@ -64,7 +64,8 @@ internal sealed class FileRehearsal(
 
         if (options.Backup.Target is { } target && !BackupTargets.IsS3(target))
         {
-            Warn("backups would fail", () =>
+            // The running server usually has the same target, so this does not wait for a restart.
+            Warn("Backups to backup.target would fail", () =>
             {
                 BackupTargets.RequireNoOverlap(target, new DiskLocations(options).All);
                 RequireDirectory(target);
@@ -121,7 +122,7 @@ internal sealed class FileRehearsal(
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return $"After a restart, {consequence}. {e.Message}";
+            return $"{consequence}. {e.Message}";
         }
     }
 
@@ -167,7 +168,9 @@ internal sealed class FileRehearsal(
         RequireFile(path);
 
         // A clean stop removes the WAL.
-        Warn("the database could not be opened if the server had crashed", () => RequireFile(path + "-wal"));
+        Warn("After a restart, the database could not be opened if the server had crashed", () =>
+            RequireFile(path + "-wal")
+        );
     }
 
     private void CheckRoot(string name, string root, bool isSpared)
@@ -179,7 +182,10 @@ internal sealed class FileRehearsal(
             return;
         }
 
-        findings.RecordDiskRisk(check, FindRisk($"{name} would reject writes", () => RequireRoot(root)));
+        findings.RecordDiskRisk(
+            check,
+            FindRisk($"After a restart, {name} would reject writes", () => RequireRoot(root))
+        );
     }
 
     private void Warn(string consequence, Action check)

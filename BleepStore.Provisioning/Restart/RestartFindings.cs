@@ -20,6 +20,7 @@ internal static class RestartFindings
         {
             Action = finding.Action with { Text = failure.Action },
             BlocksRestart = !failure.IsOngoing,
+            Subject = failure.Step,
         };
     }
 

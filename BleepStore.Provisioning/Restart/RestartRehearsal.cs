@@ -70,6 +70,13 @@ internal sealed class RestartRehearsal(
                 $"The database has accepted a new login, but a later query has failed. {e.Message}"
             );
         }
+        catch (Exception e) when (IsLoadFailure(e.GetBaseException()))
+        {
+            // A new process would load the files that have replaced those of this one.
+            _findings.Unverified.Add(
+                $"The running server could not load the code for its restart check. {e.Message.TrimEnd()}"
+            );
+        }
         catch (Exception e) when (!cancellationToken.IsCancellationRequested)
         {
             _findings.Failures.Add(_step.Fail(e.Message, starts: false));
@@ -89,6 +96,14 @@ internal sealed class RestartRehearsal(
             Files = configuration.Files,
         };
     }
+
+    // For a missing assembly, the runtime gives its display name as the file name.
+    private static bool IsLoadFailure(Exception error) =>
+        error is FileLoadException or BadImageFormatException or TypeLoadException or MissingMemberException
+        || (
+            error is FileNotFoundException { FileName: { } name }
+            && name.Contains(", Version=", StringComparison.Ordinal)
+        );
 
     private async Task RunStepsAsync(BleepStoreOptions options, CancellationToken cancellationToken)
     {

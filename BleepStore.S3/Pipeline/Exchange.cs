@@ -107,6 +107,7 @@ internal sealed class Exchange(HttpContext context, string requestId)
             RemoteAddress = Context.Connection.RemoteIpAddress?.ToString(),
             UserAgent = Context.Request.Headers.UserAgent.ToString(),
             ErrorMessage = response.Failure?.Message,
+            Failure = response.Failure,
             Caller = caller,
             ClaimedKey = ClaimedKey,
             Query = Incoming?.Query,

@@ -73,6 +73,7 @@ internal sealed partial class QueryPipeline(
         catch (S3Exception e)
         {
             exchange.Rejection = exchange.Request is null ? e.Error : null;
+            exchange.Failure = e.Error;
             result = SignatureErrors.ToQueryError(e.Error);
         }
         catch (Exception e) when (context.RequestAborted.IsCancellationRequested || e is OperationCanceledException)
@@ -83,7 +84,8 @@ internal sealed partial class QueryPipeline(
         }
         catch (Exception e)
         {
-            result = ToQueryError(ExceptionErrors.Map(e));
+            exchange.Failure = ExceptionErrors.Map(e);
+            result = ToQueryError(exchange.Failure);
             if (result.Error is { Status: >= 500 })
             {
                 Log.Failed(logger, exchange.RequestId, exchange.Action?.Name, e);
@@ -334,6 +336,7 @@ internal sealed partial class QueryPipeline(
             RemoteAddress = context.Connection.RemoteIpAddress?.ToString(),
             UserAgent = context.Request.Headers.UserAgent.ToString(),
             ErrorMessage = result.Error?.Message,
+            Failure = exchange.Failure,
             Caller = exchange.Caller,
             ClaimedKey = exchange.ClaimedKey,
             Context = context,
@@ -376,6 +379,8 @@ internal sealed partial class QueryPipeline(
 
         /// <summary>The error, if the request failed before authentication completed.</summary>
         public S3Error? Rejection { get; set; }
+
+        public S3Error? Failure { get; set; }
 
         public ClaimedKey? ClaimedKey { get; set; }
     }

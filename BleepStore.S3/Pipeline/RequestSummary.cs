@@ -47,6 +47,9 @@ internal readonly record struct RequestSummary
     /// <summary>The message that the client received with an error.</summary>
     public string? ErrorMessage { get; init; }
 
+    /// <summary>The error in S3's terms, which tell throttling from an outage. An IAM or STS request has one only after an exception.</summary>
+    public S3Error? Failure { get; init; }
+
     /// <summary>Null if the request was not authenticated.</summary>
     public Caller? Caller { get; init; }
 

@@ -51,7 +51,13 @@ internal sealed partial class S3Pipeline
         }
         catch (Exception e) when (!exchange.IsAuthenticating)
         {
-            response = e is OperationCanceledException ? S3Errors.RequestTimeout : S3Errors.InternalError;
+            response =
+                e is OperationCanceledException
+                    ? S3Errors.RequestTimeout
+                    : S3Errors.InternalError with
+                    {
+                        Exception = e,
+                    };
             await corruption.ReportAsync(e, exchange.RequestId, request.Bucket, request.Incoming.Key);
             throw;
         }

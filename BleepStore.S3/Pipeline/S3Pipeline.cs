@@ -67,7 +67,7 @@ internal sealed partial class S3Pipeline(
         {
             // It is too late for an error response: the headers were already sent or the connection failed. Abort so that the client cannot
             // mistake a partial body for a complete one.
-            response = S3Errors.InternalError;
+            response = S3Errors.InternalError with { Exception = e };
             e = await corruption.ReportAsync(e, exchange.RequestId, exchange.Incoming?.Bucket, exchange.Incoming?.Key);
             Log.ResponseFailed(logger, exchange.RequestId, e);
             context.Abort();

@@ -7,7 +7,13 @@ namespace BleepStore.S3.Requests;
 /// <summary>Maps exceptions to S3 errors.</summary>
 internal static class ExceptionErrors
 {
-    public static S3Error Map(Exception exception) =>
+    public static S3Error Map(Exception exception)
+    {
+        var error = Select(exception);
+        return error.Status >= 500 ? error with { Exception = exception } : error;
+    }
+
+    private static S3Error Select(Exception exception) =>
         exception switch
         {
             S3Exception e => e.Error,

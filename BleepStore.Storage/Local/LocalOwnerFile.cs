@@ -9,8 +9,10 @@ internal sealed class LocalOwnerFile(StorageRoot root) : IOwnerFile
 {
     private readonly string _path = Path.Join(root.Path, IOwnerFile.Name);
 
+    public bool WasUnmounted { get; private set; }
+
     public ValueTask<byte[]?> ReadAsync(CancellationToken cancellationToken) =>
-        root.Calls.RunAsync(static file => file.Read(), this);
+        root.Calls.RunAsync(static file => file.ReadAndCheckMount(), this);
 
     public ValueTask WriteAsync(byte[] content, CancellationToken cancellationToken) =>
         root.Calls.RunAsync(() => Write(content));
@@ -32,5 +34,13 @@ internal sealed class LocalOwnerFile(StorageRoot root) : IOwnerFile
         // Create the file in the temporary directory, and then move it into place. If the disk was unmounted, the temporary directory is
         // missing, so the write fails instead of creating a file in the empty mount point.
         root.FileSystem.WriteDurably(_path, Path.Join(root.Temporary, IOwnerFile.Name), content);
+    }
+
+    private byte[]? ReadAndCheckMount()
+    {
+        var wasMounted = root.Presence.IsMounted;
+        var content = Read();
+        WasUnmounted = !wasMounted || !root.Presence.IsMounted;
+        return content;
     }
 }

@@ -50,15 +50,40 @@ public sealed class StatusCommandTests
     }
 
     [Fact]
+    public async Task A_terminal_gets_a_summary_unless_it_asks_for_everything()
+    {
+        await using var server = await TestServer.StartAsync();
+
+        var summary = await RunInTerminalAsync();
+
+        summary.TrimEnd().Split('\n').Length.ShouldBe(5, summary);
+        summary.ShouldMatch(
+            $"(?s)^Healthy .*:{server.Endpoint.Port}, up.*Space.*No redundancy.*Last backup.*Last scrub"
+        );
+        (await RunInTerminalAsync("--verbose")).ShouldMatch("(?s)^Health +Healthy.*Jobs");
+
+        async Task<string> RunInTerminalAsync(params string[] options)
+        {
+            await using var output = new StringWriter();
+            string[] line = ["status", "--url", server.AdminEndpoint!.AbsoluteUri, .. options];
+            await CommandLineApp.RunAsync(line, new Dictionary<string, string>(), output, output, readAnswer: () =>
+                null
+            );
+            return output.ToString();
+        }
+    }
+
+    [Fact]
     public async Task A_disk_that_is_too_full_for_uploads_is_a_problem()
     {
         await using var server = await TestServer.StartAsync(options =>
             options.Set("storage.min_free", "900TiB").IsDurable = true
         );
 
-        (await RunAsync(1, server.AdminEndpoint!)).ShouldMatch(
-            "(?s)DEGRADED.*The metadata disk is full.*The object storage is full.*100% used"
-        );
+        var screen = await RunAsync(1, server.AdminEndpoint!, "--verbose");
+
+        screen.ShouldMatch("(?s)DEGRADED.*The object storage is full.*100% used");
+        screen.ShouldContain("The metadata disk is full");
     }
 
     [Fact]

@@ -72,6 +72,7 @@ internal sealed partial class BackupJobs : IAsyncDisposable
         Target = target.Name;
         Snapshot = null;
         SnapshotManifest? snapshot = null;
+        string? error = null;
         try
         {
             snapshot = await _work.RunAsync(target, settings, run, cancellationToken);
@@ -79,12 +80,17 @@ internal sealed partial class BackupJobs : IAsyncDisposable
             var replacement = await CheckReplacementAsync(target, snapshot, cancellationToken);
             run.AddLimitation(replacement?.ToString());
         }
+        catch (Exception e)
+        {
+            error = e.Message;
+            throw;
+        }
         finally
         {
             await target.DisposeAsync();
             if (!cancellationToken.IsCancellationRequested && _status.Tracks(target.Name))
             {
-                _status.RecordRun(snapshot, hasFailed: snapshot is null || run.GetTotals().Damaged > 0);
+                _status.RecordRun(snapshot, hasFoundDamage: run.GetTotals().Damaged > 0, error);
             }
         }
     }

@@ -52,9 +52,9 @@ internal sealed partial class BackupSchedule(
             status.SetLeader(isLeader: true);
             _wait = await RunIfDueAsync(cancellationToken);
         }
-        catch (Exception) when (!cancellationToken.IsCancellationRequested)
+        catch (Exception e) when (!cancellationToken.IsCancellationRequested)
         {
-            status.RecordTargetDown();
+            status.RecordTargetDown(e.Message);
             throw;
         }
     }

@@ -8,6 +8,17 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
 {
     private static readonly TimeSpan Slack = TimeSpan.FromMinutes(5);
 
+    private static readonly StatusFinding CorruptSource = StatusKinds.BackupFailed.Create(
+        "The last backup found corrupt or missing object data."
+    ) with
+    {
+        Action = StatusAction.Run(
+            "Restore or delete the objects that 'bleepstore check --deep' lists, and run",
+            "backup"
+        ),
+        Subject = StatusSubjects.ObjectData,
+    };
+
     private readonly Lock _lock = new();
     private volatile State _state = new();
 
@@ -16,7 +27,7 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
     /// <summary>The time at which the latest complete snapshot was taken, if known.</summary>
     public DateTimeOffset? LastSuccess => _state.LastSuccess;
 
-    public bool HasFailed => _state is { HasFailed: true } or { IsTargetDown: true };
+    public bool HasFailed => _state is { Failure: not null } or { TargetError: not null };
 
     public long Failures => _state.Failures;
 
@@ -33,17 +44,26 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
 
     /// <summary>Records the outcome of a run.</summary>
     /// <param name="snapshot">The snapshot that the run wrote, if any.</param>
-    public void RecordRun(SnapshotManifest? snapshot, bool hasFailed) =>
+    /// <param name="error">Why it wrote none.</param>
+    public void RecordRun(SnapshotManifest? snapshot, bool hasFoundDamage, string? error)
+    {
+        var failure = hasFoundDamage ? CorruptSource : null;
+        if (snapshot is null)
+        {
+            failure = StatusKinds.BackupFailed.Create($"The last backup failed: {error}");
+        }
+
         Update(state =>
             state with
             {
                 LastSuccess = snapshot is { Damaged: 0 } ? snapshot.TakenAt : state.LastSuccess,
                 LastRunAt = time.GetUtcNow(),
-                HasFailed = hasFailed,
-                IsTargetDown = false,
-                Failures = state.Failures + (hasFailed ? 1 : 0),
+                Failure = failure,
+                TargetError = null,
+                Failures = state.Failures + (failure is null ? 0 : 1),
             }
         );
+    }
 
     /// <summary>Records a snapshot found in the target, such as one written before a restart or by another server.</summary>
     public void RecordExisting(SnapshotManifest snapshot) =>
@@ -51,8 +71,8 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
             state with
             {
                 LastSuccess = snapshot.Damaged == 0 ? snapshot.TakenAt : state.LastSuccess,
-                HasFailed = snapshot.TakenAt <= state.LastRunAt ? state.HasFailed : snapshot.Damaged > 0,
-                IsTargetDown = false,
+                Failure = snapshot.TakenAt <= state.LastRunAt ? state.Failure : FindFailure(snapshot),
+                TargetError = null,
             }
         );
 
@@ -64,8 +84,8 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
         Update(state => state with { LastSuccess = state.LastSuccess ?? receipt?.LastSuccess });
 
     /// <summary>Records that the schedule could not read the target.</summary>
-    public void RecordTargetDown() =>
-        Update(state => state with { IsTargetDown = true, Failures = state.Failures + 1 });
+    public void RecordTargetDown(string error) =>
+        Update(state => state with { TargetError = error, Failures = state.Failures + 1 });
 
     /// <summary>
     /// Records whether this server is the leader, which runs the scheduled backups. A former leader stops reporting the backup age,
@@ -106,20 +126,27 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
         return state.Replacement is { } replacement ? findings.Append(replacement) : findings;
     }
 
+    public string? FindProblem() =>
+        HasFailed
+            ? "The last backup failed or found corrupt data, or the backup target is unavailable. Run 'bleepstore status' for the cause."
+            : ListFindings().FirstOrDefault(finding => finding.IsProblem)?.ToString();
+
     /// <summary>Also finds an overdue backup on a server that does not take the scheduled backups itself.</summary>
     /// <param name="lastSuccess">The time of the store's last backup, from <see cref="BackupHistory"/>.</param>
     public string? FindProblem(DateTimeOffset? lastSuccess) => Assess(lastSuccess).FirstOrDefault()?.ToString();
 
+    private static StatusFinding? FindFailure(SnapshotManifest snapshot) => snapshot.Damaged > 0 ? CorruptSource : null;
+
     private StatusFinding[] Assess(DateTimeOffset? lastSuccess)
     {
-        if (HasFailed)
+        if (_state.TargetError is { } error)
         {
-            return
-            [
-                StatusKinds.BackupFailed.Create(
-                    "The last backup failed or found corrupt data, or the backup target is unavailable."
-                ),
-            ];
+            return [StatusKinds.BackupFailed.Create($"The scheduled backup could not start: {error}")];
+        }
+
+        if (_state.Failure is { } failure)
+        {
+            return [failure];
         }
 
         return
@@ -146,8 +173,8 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
         DateTimeOffset? LastSuccess = null,
         DateTimeOffset? LastRunAt = null,
         DateTimeOffset? LeaderSince = null,
-        bool HasFailed = false,
-        bool IsTargetDown = false,
+        StatusFinding? Failure = null,
+        string? TargetError = null,
         long Failures = 0,
         StatusFinding? Replacement = null,
         string? ReplacedIn = null

@@ -110,7 +110,13 @@ internal sealed partial class HoldCondition(
     protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
         jobs.RunAsync(Job.Every("copy_check", Interval, UpdateAsync) with { InitialDelay = Interval }, stoppingToken);
 
-    private StatusFinding? FindFinding() => IsMismatched ? Mismatch : FindNotice();
+    private StatusFinding? FindFinding() =>
+        ownership.Finding?.Kind switch
+        {
+            null or MismatchKind.Unclaimed => FindNotice(),
+            MismatchKind.Unmounted => null,
+            _ => Mismatch,
+        };
 
     private async Task ReadAsync(CancellationToken cancellationToken)
     {

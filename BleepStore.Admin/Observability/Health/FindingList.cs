@@ -20,6 +20,15 @@ internal static class FindingList
                 .ThenByDescending(finding => finding.BlocksRestart),
         ];
 
+    /// <summary>Returns the lowest number for the worst severity.</summary>
+    public static int RankOf(StatusFinding finding) =>
+        finding.Severity switch
+        {
+            StatusFinding.Critical => 0,
+            StatusFinding.Warning => 2,
+            _ => 1,
+        };
+
     private static StatusFinding Join(IEnumerable<StatusFinding> same)
     {
         var ordered = same.OrderBy(RankOf).ToList();
@@ -42,12 +51,4 @@ internal static class FindingList
         );
         return kind.Take(MaxPerCode).Append(next with { Message = message });
     }
-
-    private static int RankOf(StatusFinding finding) =>
-        finding.Severity switch
-        {
-            StatusFinding.Critical => 0,
-            StatusFinding.Warning => 2,
-            _ => 1,
-        };
 }

@@ -9,6 +9,7 @@ namespace BleepStore.Admin.Observability.Health;
 /// <summary>Collects the findings that only this server can know. It reads memory, so it never blocks. Thread-safe.</summary>
 internal sealed class ServerFindings(
     IEnumerable<IHealthCondition> conditions,
+    IEnumerable<IFindingSource> sources,
     CertificateExpiry certificates,
     MetadataDiskSpace metadataDisk,
     DrainState drain
@@ -31,6 +32,7 @@ internal sealed class ServerFindings(
         }
 
         findings.AddRange(_conditions.SelectMany(Read));
+        findings.AddRange(sources.SelectMany(source => source.ListFindings()));
         findings.AddRange(certificates.ListFindings());
         findings.AddRange(metadataDisk.ListWarnings());
         var restart = _conditions.OfType<RestartMonitor>().FirstOrDefault()?.Report?.Result;

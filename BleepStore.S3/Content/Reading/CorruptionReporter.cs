@@ -44,7 +44,8 @@ internal sealed partial class CorruptionReporter(
             // An unreadable record proves no deletion.
         }
 
-        counts.Add(CorruptionSource.Read, corruption.Blob);
+        var name = key is null ? null : LogText.Escape($"{bucket}/{key}", MaxLoggedKey);
+        counts.Add(CorruptionSource.Read, corruption.Blob, name);
         Log.CorruptionDetected(
             logger,
             requestId,

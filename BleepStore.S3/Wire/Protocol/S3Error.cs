@@ -27,6 +27,9 @@ internal sealed record S3Error(int Status, string Code, string Message)
         init;
     }
 
+    /// <summary>The exception behind a server error. Only operators see its message.</summary>
+    public Exception? Exception { get; init; }
+
     /// <summary>The access key that a rejected form upload named. It may be a mistyped secret, so mask it.</summary>
     public string? FormKey { get; init; }
 

@@ -198,12 +198,17 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
             Volatile.Write(ref _hasUntestedError, true);
         }
 
+        if (!IsProbed && IsDiskError(exception) && !IsMissingDirectory(exception))
+        {
+            errors.AddWrite();
+        }
+
         if (!IsProbed || _writeProblem is not null || !IsDiskError(exception))
         {
             return;
         }
 
-        if (exception is DirectoryNotFoundException or IOException { HResult: NotFound })
+        if (IsMissingDirectory(exception))
         {
             // Reopening the disk creates the directory again.
             Fail($"A directory is missing. Check that the disk is mounted. {exception.Message}");
@@ -252,6 +257,9 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
         // file that holds many small blobs).
         _ = _failed.CancelAsync();
     }
+
+    private static bool IsMissingDirectory(Exception exception) =>
+        exception is DirectoryNotFoundException or IOException { HResult: NotFound };
 
     private static bool IsDiskError(Exception exception) =>
         exception

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Amazon.S3;
 using Amazon.S3.Model;
+using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Tests.Admin.Disks;
@@ -16,7 +17,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Admin.Status;
 
-/// <summary>Each test breaks a real store, finds the breakage in <c>bleepstore status</c>, and cures it with the finding's action.</summary>
+/// <summary>Each test breaks a real store, finds the breakage first in <c>bleepstore status</c>, and cures it with the finding's action.</summary>
 [Part(Parts.Slow)]
 public sealed class BreakageTests : IAsyncDisposable
 {
@@ -79,6 +80,9 @@ public sealed class BreakageTests : IAsyncDisposable
         var pending = await _store.Server.WaitForFindingAsync(StatusKinds.RestartPending);
 
         pending.Action.Text.ShouldContain("restart only after");
+        await ShouldCureAsync(StatusKinds.RestartWouldFail, () =>
+            File.Move(_directory.Join("key"), Path.Join(_store.Home, "root.key"))
+        );
     }
 
     [Fact]
@@ -123,6 +127,9 @@ public sealed class BreakageTests : IAsyncDisposable
 
         await TestTimeout.UntilAsync(async () => (await _store.Server.ReadOverviewAsync()).Health == "unavailable");
         (await _store.Server.ReadOverviewAsync()).Servers!.Single().Restart.ShouldNotBe("ok");
+        var ownership = _store.Server.Services.GetRequiredService<StorageOwnership>();
+        (await ownership.VerifyAsync(Token)).ShouldBeFalse("deletions must stop");
+        (await _store.Server.RunCommandAsync("status")).Output.ShouldNotMatch("ownership_mismatch|credentials");
         await ShouldCureAsync(StatusKinds.StorageUnavailable, () =>
             Directory.Move(_directory.Join("pulled"), _store.Objects)
         );
@@ -148,6 +155,8 @@ public sealed class BreakageTests : IAsyncDisposable
         InProcessCluster.FlipBit(InProcessCluster.BlobFiles(_store).Single(), offset: 1000);
         await Should.ThrowAsync<Exception>(() => _store.ShouldHaveAsync("key", new byte[300_000]));
 
+        (await _store.Server.WaitForCauseAsync(StatusKinds.ObjectDataCorrupt)).Message.ShouldContain("files/key");
+        (await _store.Server.CreateHttpClient().GetStringAsync("/health", Token)).ShouldNotContain("files/key");
         await ShouldCureAsync(StatusKinds.ObjectDataCorrupt, () => _store.DeleteAsync("key"));
     }
 
@@ -227,6 +236,8 @@ public sealed class BreakageTests : IAsyncDisposable
         await _store.StartAsync();
         (await _store.Server.RunCommandAsync("backup")).ExitCode.ShouldNotBe(0);
 
+        (await _store.Server.WaitForCauseAsync(StatusKinds.BackupFailed)).Message.ShouldContain(target);
+        (await _store.Server.CreateHttpClient().GetStringAsync("/health", Token)).ShouldNotContain(target);
         await ShouldCureAsync(StatusKinds.BackupFailed, () => File.Delete(target));
     }
 
@@ -302,7 +313,7 @@ public sealed class BreakageTests : IAsyncDisposable
         Directory.Move(path + "-pulled", path);
         var cured = await _store.Server.ReadOverviewAsync();
 
-        broken.Findings!.ShouldContain(finding => finding.Code == StatusKinds.TierUnavailable.Code);
+        broken.Findings![0].Code.ShouldBe(StatusKinds.TierUnavailable.Code);
         broken.Restart!.Obstacles.ShouldBeEmpty("a restart would not make the outage worse");
         cured.Problems.ShouldBeEmpty();
     }
@@ -317,6 +328,7 @@ public sealed class BreakageTests : IAsyncDisposable
         _onDisk.Set("storage.tiers.0.local.root_dir", _directory.Join("typo"));
 
         (await _store.Server.WaitForFindingAsync(StatusKinds.RestartWouldFail)).BlocksRestart.ShouldBeTrue();
+        await ShouldCureAsync(StatusKinds.RestartWouldFail, () => _onDisk.Set("storage.tiers.0.local.root_dir", path));
     }
 
     [Fact]
@@ -390,14 +402,14 @@ public sealed class BreakageTests : IAsyncDisposable
         await _store.RunSuccessfullyAsync("storage", "claim", "--all");
         await _store.StartWithoutWatchAsync();
 
-        var finding = await _store.Server.WaitForFindingAsync(StatusKinds.TierUnchecked);
+        var finding = await _store.Server.WaitForCauseAsync(StatusKinds.TierUnchecked);
         var (exitCode, output) = await _store.Server.RunCommandAsync(finding.Action.Command!);
 
         exitCode.ShouldNotBe(0, output);
         output.ShouldContain("deleted");
-        await _store.Server.WaitForFindingAsync(StatusKinds.ObjectDataCorrupt);
+        await _store.Server.WaitForCauseAsync(StatusKinds.ObjectDataCorrupt);
         await _store.Server.WaitForFindingAsync(StatusKinds.TierUnchecked);
-        await DeleteAsync();
+        await ShouldCureAsync(StatusKinds.ObjectDataCorrupt, DeleteAsync);
         await _store.Server.RunCommandAsync(finding.Action.Command!);
         var left = (await _store.Server.ReadOverviewAsync()).Findings!;
         left.ShouldNotContain(each => each.Code == finding.Code);

@@ -68,12 +68,24 @@ internal static class StatusProbe
         return view!;
     }
 
-    /// <summary>Waits for a finding, performs its action, and requires that the finding and all problems end.</summary>
+    /// <summary>Waits until a finding comes first, as a cause. Ignores a warning that the host's own disk can raise.</summary>
+    public static async Task<StatusFinding> WaitForCauseAsync(this TestServer server, StatusKind kind)
+    {
+        var findings = await server.WaitForFindingsAsync(found => FindFirst(found)?.Code == kind.Code);
+        var cause = FindFirst(findings)!;
+        cause.CausedBy.ShouldBeNull();
+        return cause;
+
+        static StatusFinding? FindFirst(StatusFinding[] found) =>
+            Array.Find(found, finding => finding.Code != StatusKinds.MetadataDiskLow.Code);
+    }
+
+    /// <summary>Waits until a finding comes first, performs its action, and requires that the finding and all problems end.</summary>
     /// <param name="server">Returns the running server, which the manual step may replace.</param>
     /// <param name="manualStep">What the action's text asks for, apart from its command.</param>
     public static async Task ShouldCureAsync(Func<TestServer> server, StatusKind kind, Func<Task>? manualStep = null)
     {
-        var finding = await server().WaitForFindingAsync(kind);
+        var finding = await server().WaitForCauseAsync(kind);
         (await server().RunCommandAsync("status")).Output.ShouldContain(finding.Action.Text);
 
         await (manualStep?.Invoke() ?? Task.CompletedTask);

@@ -23,6 +23,13 @@ internal static class StatusClaims
                 }
 
                 var problems = Array.FindAll(FindingsOf(status), finding => (string?)finding["severity"] != "warning");
+
+                // This finding outlasts an outage until the next requests succeed, which the model checks.
+                if (problems.Length > 0 && problems.All(problem => (string?)problem["code"] == "requests_failing"))
+                {
+                    return null;
+                }
+
                 foreach (var problem in problems)
                 {
                     await FollowAsync(world, problem);

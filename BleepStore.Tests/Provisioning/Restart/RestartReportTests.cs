@@ -101,8 +101,8 @@ public sealed class RestartReportTests : IAsyncDisposable
     }
 
     [Theory]
-    [InlineData("backup.target", "secret", "After a restart, backups would fail.")]
-    [InlineData("backup.target", "data/objects/backups", "After a restart, backups would fail.")]
+    [InlineData("backup.target", "secret", "Backups to backup.target would fail.")]
+    [InlineData("backup.target", "data/objects/backups", "Backups to backup.target would fail.")]
     [InlineData("storage.tiers.0.local.root_dir", "secret", "After a restart, tier cold would reject writes.")]
     public async Task A_directory_that_the_server_could_not_use_later_is_a_warning(
         string key,

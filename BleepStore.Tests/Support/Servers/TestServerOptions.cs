@@ -1,4 +1,5 @@
 using System.Globalization;
+using BleepStore.Admin.Disks;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
 using BleepStore.Configuration.Sources;
@@ -178,7 +179,12 @@ public sealed class TestServerOptions
             Leave = Leave,
             ConfigureDisks = ConfigureDisks,
             MetadataReserveBytes = 64 << 10,
-            ConfigureServices = ConfigureServices,
+            ConfigureServices = services =>
+            {
+                // The status must not depend on how full the host's disk is.
+                services.AddSingleton(new LowSpaceLimit(Share: 0));
+                ConfigureServices?.Invoke(services);
+            },
             ConfigureLogging = logging => logging.SetMinimumLevel(LogLevel.Debug).AddProvider(Log),
         };
 }

@@ -2,6 +2,7 @@
 import { fill, h, icon } from '../lib/dom.js';
 import { href, match } from '../lib/router.js';
 import { adminRequest } from '../lib/session.js';
+import { problemsOf } from './problems.js';
 
 const INTERVAL = 10_000,
   TIMEOUT = 20_000;
@@ -11,9 +12,9 @@ async function listFindings(session) {
   if (session.secondsLeft <= 0) return listFailingChecks();
   const signal = AbortSignal.timeout(TIMEOUT),
     { findings, server_count } = await adminRequest(session.currentKeys, 'GET', '/admin/findings', { signal });
-  return findings.map(({ severity, servers, message }) => ({
-    isWarning: severity === 'warning',
-    text: server_count > 1 && servers.length > 0 ? `${servers.join(', ')}: ${message}` : message,
+  return problemsOf(findings, server_count > 1).map(({ isWarning, causes }) => ({
+    isWarning,
+    text: causes.length > 1 ? `${causes[0]} (and ${causes.length - 1} similar)` : causes[0],
   }));
 }
 

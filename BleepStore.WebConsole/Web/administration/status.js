@@ -4,6 +4,7 @@ import { bytes, count, date, duration, number } from '../lib/format.js';
 import { href } from '../lib/router.js';
 import { facts, group } from '../panels/panels.js';
 import { capacity, figures, live, lookOf, verdict } from './overview.js';
+import { problemsOf } from './problems.js';
 
 const HEALTH = {
   healthy: ['good', 'check', 'Healthy', 'No server reports a problem.'],
@@ -28,9 +29,20 @@ const tierFigure = tier => [
   tier.problem ? 'bad' : '',
 ];
 
+// Each poll can draw the page again.
+const expanded = new Set();
+
+const effectList = (code, effects) =>
+  h(
+    'details',
+    { open: expanded.has(code), ontoggle: ({ target }) => (target.open ? expanded.add(code) : expanded.delete(code)) },
+    h('summary', { 'data-action': `effects-${code}` }, count(effects.length, 'effect')),
+    effects.map(text => h('p', { class: 'soft' }, text)),
+  );
+
 /** Lists findings with their next actions. Returns false if there are none. */
-function findings(title, all, look, namesServers) {
-  const item = ({ servers, message, action }) =>
+function findings(title, all, look) {
+  const item = ({ code, causes, action, effects }) =>
     h(
       'li',
       {},
@@ -38,8 +50,9 @@ function findings(title, all, look, namesServers) {
       h(
         'div',
         {},
-        h('p', {}, namesServers && servers.length > 0 && h('strong', {}, `${servers.join(', ')}: `), message),
-        action && h('p', { class: 'soft' }, action.text),
+        causes.map(text => h('p', {}, text)),
+        action && h('p', { class: 'soft' }, action),
+        effects.length > 0 && effectList(code, effects),
       ),
     );
   return all.length > 0 && group(title, h('ul', { class: `messages ${look}` }, all.map(item)));
@@ -47,10 +60,9 @@ function findings(title, all, look, namesServers) {
 
 function render(overview) {
   const { server, redundancy, backlog, disks, cluster } = overview;
-  const all = findingsOf(overview),
-    problems = all.filter(finding => finding.severity !== 'warning'),
-    warnings = all.filter(finding => finding.severity === 'warning'),
-    namesServers = overview.servers?.length > 1;
+  const all = problemsOf(findingsOf(overview), overview.servers?.length > 1),
+    problems = all.filter(problem => !problem.isWarning),
+    warnings = all.filter(problem => problem.isWarning);
   const details = h('a', { href: href('server/*part', { part: 'disks' }), 'data-action': 'disks' }, 'View disks');
   const known = (value, format) => (value === null ? 'Unknown' : format(value));
   return [
@@ -65,8 +77,8 @@ function render(overview) {
           verdict(lookOf(redundancy), 'shield', redundancy.summary, details),
         ),
     ),
-    findings('Problems', problems, 'bad', namesServers),
-    findings('Warnings', warnings, 'warn', namesServers),
+    findings('Problems', problems, 'bad'),
+    findings('Warnings', warnings, 'warn'),
     capacity(overview),
     overview.tiers?.length > 0 && group('Tiers', figures(...overview.tiers.map(tierFigure))),
     group(

@@ -171,7 +171,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The last backup on {{ $labels.instance }} failed."
-          description: The server log gives the cause, and bleepstore status the next action.
+          description: bleepstore status gives the cause and the next action.
 
       - alert: BleepStoreBackupOverdue
         expr: min by (namespace, job) (bleepstore_backup_age_seconds{job=~"bleepstore.*"}) > 2 * 86400
@@ -252,7 +252,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Disk {{ $labels.location }} of {{ $labels.job }} is more than 90% full."
-          description: Add a disk or delete objects.
+          description: Add space or delete objects.
 
       - alert: BleepStoreObjectsUnderReplicated
         expr: max by (namespace, job) (bleepstore_pool_under_replicated_blobs{job=~"bleepstore.*"}) > 0

@@ -1,0 +1,41 @@
+using BleepStore.Admin.Disks;
+using BleepStore.Cli.Disks;
+
+namespace BleepStore.Cli.Monitoring;
+
+/// <summary>Lays out the status as a column of labels and a column of text.</summary>
+internal static class StatusLayout
+{
+    private const int LabelWidth = 12;
+    private const int TextWidth = 88;
+
+    public static IEnumerable<string> Label(string label, IEnumerable<string> lines) =>
+        lines.Select((line, index) => (index == 0 ? label : "").PadRight(LabelWidth) + line);
+
+    /// <summary>Escapes control characters, and breaks the text into lines.</summary>
+    public static IEnumerable<string> Wrap(string text)
+    {
+        var line = "";
+        foreach (var word in DiskTable.Escape(text).Split(' '))
+        {
+            if (line.Length > 0 && line.Length + 1 + word.Length > TextWidth)
+            {
+                yield return line;
+                line = " ";
+            }
+
+            line = line.Length == 0 ? word : $"{line} {word}";
+        }
+
+        yield return line;
+    }
+
+    public static string Age(long seconds) =>
+        seconds switch
+        {
+            < 120 => RedundancyText.Count(seconds, "second"),
+            < 2 * 3600 => RedundancyText.Count(seconds / 60, "minute"),
+            < 2 * 86_400 => RedundancyText.Count(seconds / 3600, "hour"),
+            _ => RedundancyText.Count(seconds / 86_400, "day"),
+        };
+}

@@ -1,0 +1,64 @@
+using BleepStore.Admin.Disks;
+using BleepStore.Admin.Status;
+using BleepStore.Cli.Disks;
+using BleepStore.Configuration.Values;
+using static BleepStore.Cli.Monitoring.StatusLayout;
+
+namespace BleepStore.Cli.Monitoring;
+
+/// <summary>Formats the short output of <c>bleepstore status</c>, which a terminal gets.</summary>
+internal static class StatusSummary
+{
+    public static string Format(OverviewView view, DateTimeOffset now)
+    {
+        var about = view.Server;
+        var verdict = view.Health == OverviewView.Healthy ? "Healthy" : view.Health.ToUpperInvariant();
+        var address = about.S3Url is { } url ? $" at {url}" : "";
+        var mode = about.ReadOnly ? ", read-only" : "";
+        var schedule = about.ScrubNote is null ? "" : "; scheduled scrubs are off (see --verbose)";
+        string[] restart = view.Restart is { IsSafe: false } ? ["Not safe now"] : [];
+        string[] lines =
+        [
+            .. Label(
+                DiskTable.Escape(verdict),
+                Wrap($"BleepStore {about.Version}{address}{mode}, up {Age(about.UptimeSeconds)}")
+            ),
+            .. Label("Findings", FindingLines.Format(view, isVerbose: false)),
+            .. Label("Restart", restart),
+            .. Label("Space", [DescribeSpace(view)]),
+            .. Label("Redundancy", Wrap(DescribeRedundancy(view))),
+            .. Label("Last backup", [Since(about.LastBackup)]),
+            .. Label("Last scrub", [Since(about.LastScrub) + schedule]),
+        ];
+        return string.Join(Environment.NewLine, lines);
+
+        // The server's clock may be ahead of this one.
+        string Since(DateTimeOffset? time) =>
+            time is { } then ? $"{Age(Math.Max(0, (long)(now - then).TotalSeconds))} ago" : "None known";
+    }
+
+    private static string DescribeSpace(OverviewView view)
+    {
+        var stored = view.Usage is { } usage ? $"{ByteSizes.Describe(usage.Bytes)} stored" : "Usage unknown";
+        return view.Capacity?.WritableBytes is { } writable
+            ? $"{stored}, {ByteSizes.Describe(writable)} free for new objects"
+            : stored;
+    }
+
+    private static string DescribeRedundancy(OverviewView view)
+    {
+        var summary = view.Redundancy?.Summary ?? "Unknown";
+        if (view.Cluster is { Nodes: var nodes })
+        {
+            return $"{summary} ({nodes.Count(node => node.IsReachable)} of {RedundancyText.Count(nodes.Length, "node")} online)";
+        }
+
+        if (view.Disks is not { Code: not null } pool)
+        {
+            return summary;
+        }
+
+        var disks = Array.FindAll(pool.Disks, disk => disk.State is "active" or "failed");
+        return $"{summary} ({disks.Count(disk => disk.Online)} of {RedundancyText.Count(disks.Length, "disk")} online)";
+    }
+}
