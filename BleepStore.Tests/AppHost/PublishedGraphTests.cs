@@ -74,14 +74,11 @@ public sealed class PublishedGraphTests
             .GetProperty("BLEEPSTORE__AUTH__USERS__1000__SECRET_KEY")
             .GetString()
             .ShouldBe("{photos-read-key-secret.value}");
-        using var policy = JsonDocument.Parse(
-            store.GetProperty("env").GetProperty("BLEEPSTORE__AUTH__USERS__1000__POLICIES__0").GetString()!
-        );
-        policy
-            .RootElement.GetProperty("Statement")[0]
-            .GetProperty("Resource")[0]
+        store
+            .GetProperty("env")
+            .GetProperty("BLEEPSTORE__AUTH__USERS__1000__BUCKETS")
             .GetString()
-            .ShouldBe("arn:aws:s3:::photos");
+            .ShouldBe("""{"photos":"read"}""");
 
         resources.GetProperty("photos-read-key-secret").GetProperty("type").GetString().ShouldBe("parameter.v0");
         resources
