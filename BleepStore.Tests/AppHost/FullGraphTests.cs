@@ -15,7 +15,7 @@ namespace BleepStore.Tests.AppHost;
 
 /// <summary>Runs the <c>full</c> profile with local processes. It runs alone because it starts more than twenty of them.</summary>
 [Collection(nameof(NonParallel))]
-[Part(Parts.Cluster)]
+[Part(Parts.LongClusters)]
 public sealed class FullGraphTests
 {
     private static readonly string[] Brokers = ["redis", "rabbitmq"];

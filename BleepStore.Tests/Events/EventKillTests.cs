@@ -30,9 +30,6 @@ public sealed class EventKillTests(ITestOutputHelper output)
 
     [Theory]
     [InlineData("redis")]
-    [InlineData("rabbitmq")]
-    [InlineData("kafka")]
-    [InlineData("nats")]
     [InlineData("webhook")]
     public async Task Killed_servers_and_brokers_cause_no_lost_or_spurious_events(string kind)
     {
@@ -79,6 +76,14 @@ public sealed class EventKillTests(ITestOutputHelper output)
         await Task.WhenAll(writers);
         await CheckAsync(broker);
     }
+
+    [Theory]
+    [Part(Parts.Matrix)]
+    [InlineData("rabbitmq")]
+    [InlineData("kafka")]
+    [InlineData("nats")]
+    public Task The_other_brokers_also_get_no_lost_or_spurious_events(string kind) =>
+        Killed_servers_and_brokers_cause_no_lost_or_spurious_events(kind);
 
     private static async Task<IBroker> StartBrokerAsync(string kind) =>
         kind switch

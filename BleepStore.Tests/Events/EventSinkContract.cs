@@ -86,6 +86,7 @@ public abstract class EventSinkContract(SharedBrokers brokers)
     }
 
     [Fact]
+    [RealDeadlines]
     public async Task An_event_that_the_broker_rejects_does_not_block_other_events()
     {
         var broker = await GetBrokerAsync();

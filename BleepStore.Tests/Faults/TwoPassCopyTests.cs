@@ -36,12 +36,9 @@ public sealed class TwoPassCopyTests : IDisposable
     [InlineData("one disk", Ending.Stopped)]
     [InlineData("one disk", Ending.Killed)]
     [InlineData("one disk", Ending.StoppedByRelease040)]
-    [InlineData("journal", Ending.Stopped)]
-    [InlineData("journal", Ending.Killed)]
     [InlineData("pool", Ending.Stopped)]
     [InlineData("pool", Ending.Killed)]
     [InlineData("pool", Ending.StoppedByRelease040)]
-    [InlineData("sqlite storage", Ending.Stopped)]
     public async Task The_copy_has_every_object_and_no_deleted_one(string deployment, Ending ending)
     {
         await CopyBusyStoreAsync(deployment, ending);
@@ -61,6 +58,14 @@ public sealed class TwoPassCopyTests : IDisposable
         await ChangeAsync(client);
         File.Exists(_target.Join("metadata.db-wal.stale")).ShouldBe(ending == Ending.StoppedByRelease040);
     }
+
+    [Theory]
+    [Part(Parts.Matrix)]
+    [InlineData("journal", Ending.Stopped)]
+    [InlineData("journal", Ending.Killed)]
+    [InlineData("sqlite storage", Ending.Stopped)]
+    public Task The_copy_is_also_exact_with_the_other_engines(string deployment, Ending ending) =>
+        The_copy_has_every_object_and_no_deleted_one(deployment, ending);
 
     [Fact]
     public async Task Object_data_in_SQLite_is_not_opened_with_the_WAL_of_the_first_pass()

@@ -43,6 +43,7 @@ public sealed class ReplicationFaultTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Part(Parts.LongFaults)]
     public async Task Minio_holds_everything_that_the_recovery_point_covers()
     {
         await using var server = await MinioServer.StartAsync();
@@ -59,6 +60,7 @@ public sealed class ReplicationFaultTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Part(Parts.LongFaults)]
     public async Task Garage_holds_no_older_object_than_the_recovery_point_implies()
     {
         await using var server = await GarageServer.StartAsync();

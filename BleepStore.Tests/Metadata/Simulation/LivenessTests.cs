@@ -4,6 +4,7 @@ namespace BleepStore.Tests.Metadata.Simulation;
 /// Checks in virtual time that no client waits longer than a limit. The load or pause lasts much longer than the limit, so starvation fails the test.
 /// A usual round trip takes about 8 ms, that of a slower server 18 ms, and that of a far server 60 ms.
 /// </summary>
+[LongRun]
 public sealed class LivenessTests
 {
     private static readonly TimeSpan Far = TimeSpan.FromMilliseconds(40);
@@ -87,7 +88,7 @@ public sealed class LivenessTests
     [MemberData(nameof(Names))]
     public async Task No_client_waits_beyond_the_limit(string name)
     {
-        var runs = Environment.GetEnvironmentVariable("BLEEPSTORE_LONG") == "1" ? 60 : 3;
+        var runs = Environment.GetEnvironmentVariable("BLEEPSTORE_LONG") == "1" ? 60 : RunLength.Of(1, 3);
         foreach (var seed in Enumerable.Range(Seeds.Of("BLEEPSTORE_SEED", usual: 1), runs))
         {
             (

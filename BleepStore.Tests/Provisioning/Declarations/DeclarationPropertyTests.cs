@@ -35,7 +35,7 @@ public sealed class DeclarationPropertyTests : IAsyncDisposable
     public Task Every_change_was_planned_and_no_access_returns_without_a_warning() => RunAsync(seed: 70, steps: 30);
 
     [Theory]
-    [Part(Parts.Slow)]
+    [Part(Parts.Simulations)]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

@@ -19,6 +19,7 @@ public sealed class StatefulFuzzTests(ITestOutputHelper output)
     private const int CompareEvery = 250;
 
     [Fact]
+    [Part(Parts.Matrix)]
     public Task Random_requests_match_the_model_in_memory() => RunAsync(TestEngines.Memory, 0);
 
     [Fact]

@@ -89,7 +89,7 @@ public sealed class AzureCredentialTests : IAsyncLifetime
     }
 
     [Fact]
-    [Part(Parts.Services)]
+    [Part(Parts.Matrix)]
     [RealDeadlines]
     public async Task Blob_Storage_and_Cosmos_DB_renew_a_workload_identity_and_survive_an_outage()
     {

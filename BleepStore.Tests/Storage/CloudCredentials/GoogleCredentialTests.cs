@@ -74,7 +74,7 @@ public sealed class GoogleCredentialTests : IAsyncLifetime
     }
 
     [Fact]
-    [Part(Parts.Services)]
+    [Part(Parts.Matrix)]
     [RealDeadlines]
     public async Task Firestore_and_Cloud_Storage_renew_a_workload_identity_and_survive_an_outage()
     {

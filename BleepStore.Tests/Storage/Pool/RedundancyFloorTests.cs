@@ -8,6 +8,7 @@ using BleepStore.Storage.Pool.Status;
 namespace BleepStore.Tests.Storage.Pool;
 
 /// <summary>New disks, new nodes and full disks never reduce the failures that the pool survives.</summary>
+[LongRun]
 public sealed class RedundancyFloorTests : PoolTest
 {
     [Theory]
@@ -103,7 +104,8 @@ public sealed class RedundancyFloorTests : PoolTest
     [InlineData("5+3")]
     public void Growing_a_random_topology_never_reduces_the_failures_survived(string? code)
     {
-        for (var seed = 1; seed <= (code is null ? 150 : 60); seed++)
+        var seeds = code is null ? RunLength.Of(30, 150) : RunLength.Of(12, 60);
+        for (var seed = 1; seed <= seeds; seed++)
         {
             var random = new Random(seed);
             var (zones, nodeCount) = (random.Next(5), random.Next(1, 8));

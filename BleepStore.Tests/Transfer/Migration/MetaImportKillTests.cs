@@ -8,10 +8,6 @@ public sealed class MetaImportKillTests : MigrationTest
     [InlineData("sqlite")]
     [InlineData("local")]
     [InlineData("postgres")]
-    [InlineData("etcd")]
-    [InlineData("dynamodb")]
-    [InlineData("cosmos")]
-    [InlineData("firestore")]
     public async Task A_killed_import_blocks_startup_until_it_is_repeated(string engine)
     {
         await Target.UseEngineAsync(engine);
@@ -26,6 +22,15 @@ public sealed class MetaImportKillTests : MigrationTest
         await TargetShouldMatchSourceAsync();
         await Target.ServeAsync(async server => (await ReadAsync(server, Files, "secret")).ShouldBe("secret"));
     }
+
+    [Theory]
+    [Part(Parts.Matrix)]
+    [InlineData("etcd")]
+    [InlineData("dynamodb")]
+    [InlineData("cosmos")]
+    [InlineData("firestore")]
+    public Task A_killed_import_also_blocks_startup_on_the_other_engines(string engine) =>
+        A_killed_import_blocks_startup_until_it_is_repeated(engine);
 
     [Fact]
     public async Task An_import_killed_before_its_first_commit_does_not_leave_an_empty_store_that_serves()
