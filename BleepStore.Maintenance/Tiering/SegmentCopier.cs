@@ -37,17 +37,15 @@ internal sealed class SegmentCopier(
             "A copy must have a new blob ID, because a failed copy is deleted."
         );
         var length = ContentWriter.ToBlob(source).Length;
-        if (address.Tier is null && !freeSpace.CanAddBytes(length))
-        {
-            throw new StorageFullException("Free space is below storage.min_free.");
-        }
-
         await using var content = new HashedStream(
             await reader.OpenStoredAsync(source, 0, length, cancellationToken),
             budget
         );
+
+        // A move to a tier frees space, so it must also work on a full disk.
+        await using var space = address.Tier is null ? freeSpace.Reserve(length, tier: null, content) : null;
         address = address with { IsEncrypted = !source.KeySalt.IsEmpty, IsReadBack = settings.ReadsCopiesBack };
-        var blob = await pending.WriteAsync(storage, address, content, length, cancellationToken);
+        var blob = await pending.WriteAsync(storage, address, space?.Content ?? content, length, cancellationToken);
         var copy = new Segment(
             SegmentKind.Blob,
             blob.Id.Value,

@@ -36,12 +36,7 @@ internal sealed partial class ContentWriter(
         bool isPart,
         DataKey? dataKey,
         CancellationToken cancellationToken
-    )
-    {
-        // Check the free space even if the object is empty or stored inline, because its metadata needs space.
-        RequireSpace(length ?? 0, tier: null);
-        return WriteAsync(new BlobAddress(bucket, key, default, isPart), content, length, dataKey, cancellationToken);
-    }
+    ) => WriteAsync(new BlobAddress(bucket, key, default, isPart), content, length, dataKey, cancellationToken);
 
     /// <summary>Like the overload without a class, but writes a blob to the tier that serves <paramref name="storageClass"/>, if there is one.</summary>
     /// <exception cref="StorageUnavailableException">The tier is unreachable.</exception>
@@ -60,7 +55,6 @@ internal sealed partial class ContentWriter(
             classes?.FindTier(storageClass) is { } found && await classes.CanWriteAsync(found, cancellationToken)
                 ? found.Name
                 : null;
-        RequireSpace(length ?? 0, tier);
         return await WriteAsync(
             new BlobAddress(bucket, key, default, isPart) { Tier = tier },
             content,
@@ -70,16 +64,20 @@ internal sealed partial class ContentWriter(
         );
     }
 
-    private ValueTask<WrittenContent> WriteAsync(
+    private async ValueTask<WrittenContent> WriteAsync(
         BlobAddress place,
         Stream content,
         long? length,
         DataKey? dataKey,
         CancellationToken cancellationToken
-    ) =>
-        length is null
-            ? WriteUnknownLengthAsync(place, content, dataKey, cancellationToken)
-            : WriteInlineOrBlobAsync(place, content, length, dataKey, cancellationToken);
+    )
+    {
+        // Check the free space even if the object is empty or stored inline, because its metadata needs space.
+        await using var space = freeSpace.Reserve(length, place.Tier, content);
+        return length is null
+            ? await WriteUnknownLengthAsync(place, space.Content, dataKey, cancellationToken)
+            : await WriteInlineOrBlobAsync(place, space.Content, length, dataKey, cancellationToken);
+    }
 
     // Read one byte past the inline limit to determine whether the body fits inline.
     private async ValueTask<WrittenContent> WriteUnknownLengthAsync(
@@ -172,7 +170,7 @@ internal sealed partial class ContentWriter(
     )
     {
         Invariant.Check(source.KeySalt.IsEmpty, "Encrypted data must not be copied as if it were plaintext.");
-        RequireSpace(length, source.Tier);
+        await using var space = freeSpace.Reserve(length, source.Tier);
         try
         {
             var address = new BlobAddress(bucket, key, ids.Next(), isPart) { Tier = source.Tier };
@@ -201,7 +199,7 @@ internal sealed partial class ContentWriter(
     public async ValueTask<Segment?> TryLinkAsync(Segment source, CancellationToken cancellationToken)
     {
         Invariant.Check(source.KeySalt.IsEmpty, "Encrypted data must not be linked as if it were plaintext.");
-        RequireSpace(0, tier: null);
+        await using var space = freeSpace.Reserve(0, tier: null);
         var blob = ToBlob(source);
         if (await storage.TryLinkAsync(blob, ids.NextLink(blob.Id), cancellationToken) is not { } link)
         {
@@ -222,12 +220,12 @@ internal sealed partial class ContentWriter(
         CancellationToken cancellationToken
     )
     {
-        RequireSpace(length, tier: null);
+        await using var space = freeSpace.Reserve(length, tier: null, content);
         return ToSegment(
             await pending.WriteAsync(
                 storage,
                 new BlobAddress(bucket, key, ids.Next(), IsPart: true),
-                content,
+                space.Content,
                 length,
                 cancellationToken
             )
@@ -382,14 +380,6 @@ internal sealed partial class ContentWriter(
         using var cipher = dataKey.CreateSegment(id, out var keySalt);
         cipher.Encrypt(0, isLast: true, bytes[..^EncryptedLayout.TagBytes], bytes);
         return keySalt;
-    }
-
-    private void RequireSpace(long length, string? tier)
-    {
-        if (!(tier is null ? freeSpace.CanAddBytes(length) : freeSpace.CanAddMetadata()))
-        {
-            throw new StorageFullException("Free space is below storage.min_free.");
-        }
     }
 
     private static Segment ToSegment(StoredBlob blob) =>

@@ -1,6 +1,7 @@
 using BleepStore.Common;
 using BleepStore.Metadata;
 using BleepStore.Storage;
+using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.S3.Content.Writing;
 
@@ -26,7 +27,20 @@ internal sealed class FreeSpaceGuard(
 
     private static readonly TimeSpan CacheDuration = TimeSpan.FromSeconds(1);
 
-    private SpaceBudget? _budget;
+    private volatile Measurement? _measured;
+
+    // Running totals in bytes. Their difference belongs to writes in flight, which a measurement may not see yet.
+    private long _admitted;
+    private long _settled;
+
+    /// <summary>Measures how much more object data fits, after the reserve and the writes in flight. Null if the storage is unbounded.</summary>
+    public long? AvailableBytes =>
+        Measure() switch
+        {
+            { HasMetadataSpace: false } => 0,
+            { Limit: { } limit } => Math.Max(0, limit - Volatile.Read(ref _admitted)),
+            _ => null,
+        };
 
     /// <summary>
     /// Creates a guard for a store. The minimum free space does not apply to a backend that has no local path. Such a backend can be filled
@@ -53,35 +67,91 @@ internal sealed class FreeSpaceGuard(
             time
         );
 
-    /// <summary>
-    /// Checks whether writing <paramref name="bytes"/> would leave enough free space. The check uses a measurement that is up to one second
-    /// old, and subtracts the writes that were allowed since then.
-    /// </summary>
-    public bool CanAddBytes(long bytes)
+    /// <summary>Checks whether writing <paramref name="bytes"/> would leave enough free space. Reserves nothing.</summary>
+    public bool CanAddBytes(long bytes) => TryAdmit(bytes, held: 0) is not null;
+
+    /// <summary>Reserves the space for a write until the result is disposed.</summary>
+    /// <param name="length">The length in bytes, or null if unknown.</param>
+    /// <param name="tier">The tier that receives the data, in which case only the metadata needs space.</param>
+    /// <param name="content">The data, which the caller must then read through <see cref="SpaceReservation.Content"/>.</param>
+    /// <exception cref="StorageFullException">There is not enough free space.</exception>
+    public SpaceReservation Reserve(long? length, string? tier, Stream? content = null)
     {
-        if (_budget is { } budget && time.GetElapsedTime(budget.MeasuredAt) < CacheDuration && budget.TryReserve(bytes))
+        if (tier is not null)
         {
-            return true;
+            return CanAddMetadata() ? new SpaceReservation(this, 0, content, isMetered: false) : throw Full();
         }
 
-        // The cached estimate may be too low, because it does not get back the space of writes that failed or of data that was deleted.
-        // Measure the free space again before rejecting this write.
-        return Measure().TryReserve(bytes);
+        // The whole body must fit. But a client can declare any length and then stall, so it holds only the start in advance.
+        var needed = length ?? 0;
+        var held = content is null ? needed : Math.Min(needed, PhysicalFileSystem.MaxPreallocationBytes);
+        var measured = TryAdmit(needed, held) ?? throw Full();
+        var isMetered = measured.IsFileSystem && length is null or > SpaceReservation.BufferedBytes;
+        return new SpaceReservation(this, held, content, isMetered);
     }
 
-    /// <summary>Checks only the metadata's free space, for a write whose data goes to a tier.</summary>
-    public bool CanAddMetadata() =>
-        (_budget is { HasMetadataSpace: true } budget && time.GetElapsedTime(budget.MeasuredAt) < CacheDuration)
-        || Measure().HasMetadataSpace;
+    /// <summary>Admits more bytes of a write in flight.</summary>
+    /// <exception cref="StorageFullException">There is not enough free space.</exception>
+    public void Admit(long bytes) => _ = TryAdmit(bytes, bytes) ?? throw Full();
 
-    private SpaceBudget Measure() =>
-        _budget = new SpaceBudget(GetUsableBytes(blobSpace()), GetUsableBytes(metadataSpace()), time.GetTimestamp());
+    /// <summary>Records that admitted bytes were written or abandoned, so that the next measurement accounts for them.</summary>
+    public void Settle(long bytes) => Interlocked.Add(ref _settled, bytes);
 
-    private long GetUsableBytes(DiskSpace space)
+    /// <summary>Checks only the metadata's free space.</summary>
+    public bool CanAddMetadata() => FindRecent() is { HasMetadataSpace: true } || Measure().HasMetadataSpace;
+
+    private static StorageFullException Full() => new("Free space is below storage.min_free.");
+
+    // A cached measurement does not get back the space of failed writes or deleted data, so measure again before rejecting a write.
+    private Measurement? TryAdmit(long needed, long held) =>
+        TryAdmit(FindRecent(), needed, held) ?? TryAdmit(Measure(), needed, held);
+
+    private Measurement? TryAdmit(Measurement? measured, long needed, long held)
     {
-        if (space.Free is not { } free)
+        while (measured is { HasMetadataSpace: true })
         {
-            return long.MaxValue;
+            var admitted = Volatile.Read(ref _admitted);
+            if (needed > measured.Limit - admitted)
+            {
+                break;
+            }
+
+            if (Interlocked.CompareExchange(ref _admitted, admitted + held, admitted) == admitted)
+            {
+                return measured;
+            }
+        }
+
+        return null;
+    }
+
+    private Measurement? FindRecent() =>
+        _measured is { } measured && time.GetElapsedTime(measured.Timestamp) < CacheDuration ? measured : null;
+
+    private Measurement Measure()
+    {
+        // Read the counter first. A write that settles during the measurement is then counted twice instead of not at all.
+        var settled = Volatile.Read(ref _settled);
+        var blobs = blobSpace();
+        var hasMetadataSpace = GetUsableBytes(metadataSpace()) is not < 0;
+
+        // The other backends, such as a pool, deduct their own writes in flight.
+        var isFileSystem = blobs.Total is not null;
+        var counted = isFileSystem ? settled : Volatile.Read(ref _admitted);
+        return _measured = new Measurement(
+            counted + GetUsableBytes(blobs),
+            isFileSystem,
+            hasMetadataSpace,
+            time.GetTimestamp()
+        );
+    }
+
+    private long? GetUsableBytes(DiskSpace space)
+    {
+        // Some network file systems report an unlimited size as a huge number, which would overflow the totals.
+        if (space.Free is not { } free || free > long.MaxValue / 2)
+        {
+            return null;
         }
 
         // Backends that report no total size, such as the memory backend, need no reserve.
@@ -91,25 +161,9 @@ internal sealed class FreeSpaceGuard(
         return free - reserve;
     }
 
-    private sealed class SpaceBudget(long forBlobs, long forMetadata, long seenAt)
-    {
-        private long _remaining = forBlobs;
-
-        public long MeasuredAt => seenAt;
-
-        public bool HasMetadataSpace => forMetadata >= 0;
-
-        public bool TryReserve(long bytes)
-        {
-            if (!HasMetadataSpace || bytes > Volatile.Read(ref _remaining))
-            {
-                return false;
-            }
-
-            Interlocked.Add(ref _remaining, -bytes);
-            return true;
-        }
-    }
+    /// <summary>The result of measuring the free space.</summary>
+    /// <param name="Limit">The total of admitted bytes at which only the reserve is left, or null if the storage is unbounded.</param>
+    private sealed record Measurement(long? Limit, bool IsFileSystem, bool HasMetadataSpace, long Timestamp);
 }
 
 /// <summary>The free and total space of a file system.</summary>

@@ -1,4 +1,5 @@
 using BleepStore.S3.Content.Writing;
+using BleepStore.Storage;
 
 namespace BleepStore.Tests.S3.Content;
 
@@ -71,16 +72,65 @@ public sealed class FreeSpaceGuardTests
             minFree: 20,
             new FakeTimeProvider()
         );
-        guard.CanAddBytes(50).ShouldBeTrue();
+        guard.Reserve(50, tier: null).Dispose();
         free = 50;
         guard.CanAddBytes(31).ShouldBeFalse();
-        guard.CanAddBytes(30).ShouldBeTrue();
+        guard.Reserve(30, tier: null).Dispose();
         free = 20;
         guard.CanAddBytes(1).ShouldBeFalse();
         free = 100;
         guard.CanAddBytes(80).ShouldBeTrue();
     }
 
+    [Fact]
+    public void A_write_in_flight_keeps_its_space_through_later_measurements()
+    {
+        var guard = Guard(() => new DiskSpace(100, 1000), () => default, minFree: 20);
+        using (guard.Reserve(50, tier: null, Stream.Null))
+        {
+            Should.Throw<StorageFullException>(() => guard.Reserve(31, tier: null));
+            guard.AvailableBytes.ShouldBe(30);
+        }
+
+        guard.AvailableBytes.ShouldBe(80);
+    }
+
+    [Fact]
+    public void A_stalled_upload_holds_only_its_start()
+    {
+        var guard = Guard(() => new DiskSpace(GiB, GiB), () => default, minFree: 0);
+        using var stalled = guard.Reserve(GiB, tier: null, Stream.Null);
+        guard.AvailableBytes.ShouldBe(GiB - (32 << 20));
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData(GiB / 2)]
+    public async Task Long_uploads_stop_just_before_the_reserve(long? length)
+    {
+        var free = 2 * GiB;
+        var guard = Guard(() => new DiskSpace(free, 10 * GiB), () => default, minFree: GiB);
+        await using var endless = new EndlessStream();
+        var uploads = Enumerable.Range(0, 4).Select(_ => guard.Reserve(length, tier: null, endless)).ToList();
+        var buffer = new byte[1 << 20];
+
+        await Should.ThrowAsync<StorageFullException>(async () =>
+        {
+            for (var turn = 0; free > 0; turn++)
+                free -= await uploads[turn % uploads.Count]
+                    .Content.ReadAsync(buffer, TestContext.Current.CancellationToken);
+        });
+
+        free.ShouldBeInRange(GiB, GiB + (12 << 20));
+        uploads.ForEach(upload => upload.Dispose());
+        guard.AvailableBytes.ShouldBe(free - GiB);
+    }
+
     private static FreeSpaceGuard Guard(Func<DiskSpace> blobs, Func<DiskSpace> metadata, long? minFree) =>
         new(blobs, metadata, minFree, TimeProvider.System);
+
+    private sealed class EndlessStream : ReadOnlyStream
+    {
+        public override int Read(Span<byte> buffer) => buffer.Length;
+    }
 }
