@@ -39,6 +39,7 @@ internal sealed class BucketComparison(ImportRun run, RemoteBucket source, Remot
             await RemoteSettings.ReadAsync(source, mapping.Target, server, cancellationToken),
             await RemoteSettings.ReadAsync(target, mapping.Target, server, cancellationToken)
         );
+        run.NoteSource(source);
         var keys = KeyJoin.JoinAsync(
             source.Listing.ListAsync(mapping.Prefix, RemoteListing.PageSize, cancellationToken),
             (prefix, pageSize) => target.Listing.ListAsync(prefix, pageSize, cancellationToken),

@@ -56,6 +56,7 @@ internal sealed class BucketImport(
         var target = new TargetBucket(run.Target, run.Retries, mapping.Target);
         var server = await target.DescribeServerAsync(cancellationToken);
         var settings = await RemoteSettings.ReadAsync(source, mapping.Target, server, cancellationToken);
+        run.NoteSource(source);
         source.DecodesMetadata = !(source.IsMinio && server.IsMinioMode);
         await CheckPermissionsAsync(run, source, settings, mapping.Prefix, cancellationToken);
         settings.Losses.ForEach(loss => run.Progress.NotPreserved(Subject(loss.Title), loss.Reason));
@@ -318,7 +319,7 @@ internal sealed class BucketImport(
         try
         {
             var losses = run.Options.IsDryRun
-                ? (await _copier.DescribeAsync(version, cancellationToken)).Losses
+                ? await ForecastAsync(version, cancellationToken)
                 : await _copier.CopyAsync(version, cancellationToken);
             Count(version, ImportCount.Copied, losses);
             return true;
@@ -329,6 +330,13 @@ internal sealed class BucketImport(
             _progress.NotCopied(Subject(version.Source), RemoteRetries.Describe(e));
             return false;
         }
+    }
+
+    private async Task<List<string>> ForecastAsync(VersionPlan version, CancellationToken cancellationToken)
+    {
+        var (request, losses) = await _copier.DescribeAsync(version, cancellationToken);
+        run.Space.Add(request.Version, bucket);
+        return losses;
     }
 
     private async Task RefreshAsync(VersionPlan version, CancellationToken cancellationToken)

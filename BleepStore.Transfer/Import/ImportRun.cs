@@ -27,6 +27,7 @@ internal sealed class ImportRun(
     private const int ParallelBuckets = 8;
 
     private readonly SemaphoreSlim _slots = new(options.Parallelism);
+    private volatile bool _mayHideKeys;
 
     public S3Endpoint Source { get; } = source;
 
@@ -39,6 +40,8 @@ internal sealed class ImportRun(
     public TimeProvider Time { get; } = time;
 
     public RemoteRetries Retries { get; } = new(time);
+
+    public SpaceForecast Space { get; } = new();
 
     public async Task<List<BucketMapping>> ListBucketsAsync(CancellationToken cancellationToken)
     {
@@ -78,15 +81,29 @@ internal sealed class ImportRun(
 
         // Apply the lifecycle rules, access logging and quotas after all buckets exist, because access logging can refer to another bucket.
         await ForEachBucketAsync(copied.Keys, "not preserved", bucket => copied[bucket](), cancellationToken);
+        Space.ReportShortage(Progress);
+        WarnOfHiddenKeys();
     }
 
-    public Task VerifyAsync(IEnumerable<BucketMapping> buckets, CancellationToken cancellationToken) =>
-        ForEachBucketAsync(
+    public async Task VerifyAsync(IEnumerable<BucketMapping> buckets, CancellationToken cancellationToken)
+    {
+        await ForEachBucketAsync(
             buckets,
             BucketComparison.NotCompared,
             bucket => BucketComparison.RunAsync(this, bucket, cancellationToken),
             cancellationToken
         );
+        WarnOfHiddenKeys();
+    }
+
+    /// <summary>Records what the run must say about a source bucket at its end. Call this after reading the bucket's settings.</summary>
+    public void NoteSource(RemoteBucket bucket)
+    {
+        if (bucket.MayHideKeys)
+        {
+            _mayHideKeys = true;
+        }
+    }
 
     /// <summary>
     /// Processes object keys in parallel. All buckets share one limit, <see cref="ImportOptions.Parallelism"/>. If listing fails partway,
@@ -155,6 +172,20 @@ internal sealed class ImportRun(
     }
 
     public void Dispose() => _slots.Dispose();
+
+    private void WarnOfHiddenKeys()
+    {
+        if (_mayHideKeys)
+        {
+            Progress.Report(
+                count: null,
+                "not checked",
+                "hidden keys",
+                "MinIO does not list a key such as a/b while an object or delete marker named a exists, so this command cannot find it. "
+                    + "Before you retire MinIO, stop it and import from its drives with --from (see docs/move-in/minio.md)."
+            );
+        }
+    }
 
     private Task ForEachBucketAsync(
         IEnumerable<BucketMapping> buckets,

@@ -5,6 +5,7 @@ using System.Xml.Linq;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Operations.Import;
 using BleepStore.S3.Rules.Acl;
+using BleepStore.S3.Wire.Checksums;
 using BleepStore.Transfer.Remote;
 
 namespace BleepStore.Transfer.Import;
@@ -44,6 +45,9 @@ internal sealed class RemoteBucket
     /// Whether the server is MinIO. It is assumed to be MinIO if the Server header says so, or if the bucket's ACL has an empty owner ID.
     /// </summary>
     public bool IsMinio => Endpoint.IsMinio || _ownerId is "";
+
+    /// <summary>Whether listings omit <c>a/b</c> while <c>a</c> exists. No prefix, delimiter or marker reveals such a key.</summary>
+    public bool MayHideKeys => IsMinio && !Endpoint.IsDrives;
 
     /// <summary>Opens a bucket and verifies that it can be listed.</summary>
     public static async Task<RemoteBucket> OpenAsync(
@@ -197,8 +201,15 @@ internal sealed class RemoteBucket
             HasAcls = false;
         }
 
-        return headers.Describe(record, DecodesMetadata) with
+        // MinIO's CopyObject joins the parts but keeps their composite checksum, which does not describe the copy.
+        record = headers.Describe(record, DecodesMetadata);
+        var hasStaleChecksum =
+            (IsMinio || Endpoint.IsDrives)
+            && record.Checksum?.Type == (int)ChecksumType.Composite
+            && !record.ETag.Contains('-', StringComparison.Ordinal);
+        return record with
         {
+            Checksum = hasStaleChecksum ? null : record.Checksum,
             Tags =
             [
                 .. (tagging?.Descendants("Tag") ?? []).Select(tag =>
@@ -249,9 +260,13 @@ internal sealed class RemoteBucket
         // Some servers answer a GET for a delete marker as if the key did not exist. Use a listing to check whether the marker exists.
         if (isDeleteMarker)
         {
-            return !await Listing
+            var isListed = await Listing
                 .ListAsync(key, RemoteListing.PageSize, cancellationToken)
                 .AnyAsync(version => version.Key == key && version.VersionId == versionId, cancellationToken);
+            if (isListed || !MayHideKeys)
+            {
+                return !isListed;
+            }
         }
 
         try

@@ -106,6 +106,9 @@ internal sealed record SettingsResponse(
 
     /// <summary>The storage class that selects each tier, by the tier's uppercase name. Null from a release before 0.4.</summary>
     public Dictionary<string, string>? ClassesByTier { get; init; }
+
+    /// <summary>In a dry run, how much more object data fits. Null if the storage is unbounded, and from a release before 0.6.</summary>
+    public long? AvailableBytes { get; init; }
 }
 
 /// <summary>A setting that differs between the source and the target.</summary>

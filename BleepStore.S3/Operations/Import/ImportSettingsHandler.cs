@@ -4,6 +4,7 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Acl;
 using BleepStore.S3.Rules.Configurations;
@@ -28,6 +29,7 @@ internal sealed class ImportSettingsHandler(
     StoreRegion region,
     StorageClassRules classes,
     TransitionTargets transitions,
+    FreeSpaceGuard freeSpace,
     TimeProvider time,
     IConfigurationParser<NotificationConfiguration>? notifications = null,
     IConfigurationParser<LifecycleConfiguration>? lifecycles = null
@@ -123,8 +125,7 @@ internal sealed class ImportSettingsHandler(
                 );
             if (!outcome.IsDone)
             {
-                // Another request changed the bucket. Return SlowDown so that the import command retries and merges with the bucket's new
-                // state.
+                // Another request changed the bucket. Return SlowDown so that the import retries with its new state.
                 return S3Errors.SlowDown.WithMessage("The bucket was changed by another request.");
             }
         }
@@ -144,6 +145,7 @@ internal sealed class ImportSettingsHandler(
         {
             TierClasses = [.. classes.ListTierClasses(isMinio: lifecycles is not null)],
             ClassesByTier = classes.MapMinioNames(isMinio: lifecycles is not null),
+            AvailableBytes = sent.IsDryRun ? freeSpace.AvailableBytes : null,
         };
         return ImportProtocol.Respond(response, ImportJson.Default.SettingsResponse);
     }

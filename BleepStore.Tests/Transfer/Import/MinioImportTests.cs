@@ -49,6 +49,38 @@ public sealed class MinioImportTests
     }
 
     [Fact]
+    public async Task Hidden_keys_are_announced_and_kept_and_a_copied_multipart_object_verifies()
+    {
+        const string Bucket = MinioServer.VersionedBucket;
+        await using var minio = await MinioServer.StartAsync();
+        using var source = minio.Connect();
+        await ImportFixture.PutPartsAsync(
+            source,
+            new()
+            {
+                BucketName = Bucket,
+                Key = "parts",
+                ChecksumAlgorithm = "CRC32",
+            }
+        );
+        await source.CopyObjectAsync(Bucket, "parts", Bucket, "copy", Token);
+        await ImportFixture.PutAsync(source, Bucket, "a/b", "deleted");
+        await source.DeleteObjectAsync(Bucket, "a/b", Token);
+        await using var target = await TestServer.StartAsync();
+        var environment = ImportFixture.CreateEnvironment(MinioServer.AccessKey, MinioServer.SecretKey, target);
+        await ImportFixture.RunAsync(0, environment, minio.Endpoint, target.Endpoint, "--all");
+        await ImportFixture.PutAsync(source, Bucket, "a", "hides the delete marker of a/b");
+
+        foreach (var option in new[] { "--dry-run", "--delete", "--verify" })
+        {
+            var output = await ImportFixture.RunAsync(0, environment, minio.Endpoint, target.Endpoint, "--all", option);
+            output.ShouldContain("not checked: hidden keys");
+        }
+
+        (await ImportFixture.ListAsync(target.Client, Bucket)).ShouldBe(["a", "copy", "parts"]);
+    }
+
+    [Fact]
     public async Task An_import_that_is_killed_repeatedly_ends_with_an_exact_copy()
     {
         await using var minio = await MinioServer.StartAsync();
