@@ -64,7 +64,7 @@ internal static class CommandLineApp
             Time = time ?? TimeProvider.System,
         };
         var root = BuildRoot(cli);
-        var parsed = root.Parse(ServerCommand.TrimProgramName(arguments));
+        var parsed = root.Parse(ServerCommand.Normalize(arguments));
         if (UsageErrors.Find(parsed) is { } error)
         {
             await safeErrors.WriteLineAsync("bleepstore: " + error);

@@ -41,6 +41,16 @@ internal static class MinioStartup
             );
         }
 
+        if (MinioDataDirectory.HasStore(options) && MinioDataDirectory.FindDanger(options) is { } danger)
+        {
+            warnings.Add($"{danger} To move the store, see docs/operate/move.md.");
+        }
+
+        if (ForeignData.FindWarning(options) is { } foreign)
+        {
+            warnings.Add(foreign);
+        }
+
         return warnings;
     }
 }

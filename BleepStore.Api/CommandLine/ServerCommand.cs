@@ -37,9 +37,32 @@ internal sealed class ServerCommand(CommandBuilder cli)
     };
     private readonly Option<string[]> _fileTransfer = new("--ftp", "--sftp") { Hidden = true };
 
-    /// <summary>Turns <c>minio server …</c> into <c>server …</c>. MinIO's container image accepts both forms.</summary>
-    public static string[] TrimProgramName(string[] arguments) =>
-        arguments is ["minio", "server", ..] ? arguments[1..] : arguments;
+    // Early MinIO releases needed --compat for MD5 ETags, which BleepStore always computes.
+    private readonly Option<bool> _compat = new("--compat", "--no-compat") { Hidden = true };
+
+    /// <summary>Turns <c>[minio] FLAGS server …</c> into <c>server FLAGS …</c>. MinIO's container image accepts all these forms.</summary>
+    public static string[] Normalize(string[] arguments)
+    {
+        var words = arguments is ["minio", .. var rest] ? rest : arguments;
+        var index = 0;
+        while (index < words.Length && CountFlagWords(words[index]) is var count and > 0)
+        {
+            index += count;
+        }
+
+        return words.ElementAtOrDefault(index) == "server"
+            ? ["server", .. words[..index], .. words[(index + 1)..]]
+            : arguments;
+
+        static int CountFlagWords(string word) =>
+            word.Split('=', 2) switch
+            {
+                ["--certs-dir" or "-S"] => 2,
+                ["--certs-dir" or "-S" or "--quiet" or "--json" or "--anonymous" or "--compat" or "--no-compat", ..] =>
+                    1,
+                _ => 0,
+            };
+    }
 
     public Command Create()
     {
@@ -56,6 +79,7 @@ internal sealed class ServerCommand(CommandBuilder cli)
                 _json,
                 _anonymous,
                 _fileTransfer,
+                _compat,
                 .. _serve.All.Where(option => option.Name is "--config" or "--ready-file"),
             ],
             RunAsync

@@ -2,6 +2,7 @@ using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
 using BleepStore.Provisioning.Startup;
+using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
 
 namespace BleepStore.Provisioning.Store;
@@ -28,16 +29,35 @@ internal static class MinioDataDirectory
             options.Cluster?.Directory,
         ];
         return nested
+            .Where(path => path is not null && !MinioFolders.IsHidden(Path.GetFileName(path)))
             .Select(path => Path.GetDirectoryName(path))
             .Concat([options.Metadata.Directory, options.Storage.Directory])
-            .FirstOrDefault(directory => directory is not null && Directory.Exists(Path.Join(directory, ".minio.sys")));
+            .FirstOrDefault(directory => directory is not null && MinioFolders.IsDrive(directory));
+    }
+
+    /// <summary>Explains how MinIO could delete one of the store's directories, or returns null if it cannot.</summary>
+    public static string? FindDanger(BleepStoreOptions options) =>
+        ListDirectories(options).Select(MinioFolders.FindDanger).FirstOrDefault(danger => danger is not null);
+
+    /// <summary>Returns the local directories in which the store keeps data.</summary>
+    public static IEnumerable<string> ListDirectories(BleepStoreOptions options)
+    {
+        string?[] directories =
+        [
+            options.Metadata.Directory,
+            options.Storage.Directory,
+            options.Cluster?.Directory,
+            .. options.Storage.Disks,
+            .. options.Tiers.Select(tier => tier.Storage.Directory),
+        ];
+        return directories.OfType<string>();
     }
 
     /// <summary>
     /// Stops a command before it writes to MinIO's directory. If a BleepStore store already exists at the configured paths, the command may
     /// continue.
     /// </summary>
-    /// <exception cref="CommandException">The directory holds MinIO's data, and no BleepStore store exists.</exception>
+    /// <exception cref="CommandException">A directory is a MinIO drive or is inside one, and no BleepStore store exists.</exception>
     public static void Reject(BleepStoreOptions options)
     {
         if (Find(options) is { } directory && !HasStore(options))
@@ -47,6 +67,11 @@ internal static class MinioDataDirectory
                 $"{directory} holds MinIO's data (.minio.sys), which BleepStore cannot read. Nothing was changed. {Advice}"
             );
         }
+
+        if (!HasStore(options) && FindDanger(options) is { } danger)
+        {
+            throw new CommandException(ExitCodes.StoreUnavailable, $"{danger} Nothing was changed.");
+        }
     }
 
     /// <summary>Returns true if any part of a BleepStore store exists at the configured paths.</summary>
@@ -55,5 +80,6 @@ internal static class MinioDataDirectory
         || File.Exists(options.Storage.SqlitePath)
         || StorageRoot.IsThere(options.Storage.LocalRoot)
         || (options.Encryption.RootKeyFile is null && File.Exists(options.RootKeyPath))
-        || (options.Cluster is { } cluster && Directory.Exists(cluster.ReplicaDirectory));
+        || (options.Cluster is { } cluster && Directory.Exists(cluster.ReplicaDirectory))
+        || options.Storage.Disks.Any(StorageRoot.IsThere);
 }

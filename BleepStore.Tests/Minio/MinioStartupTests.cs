@@ -5,6 +5,10 @@ using BleepStore.Cli;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
 using BleepStore.Configuration.Sources;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Provisioning.Store;
+using BleepStore.Storage.FileSystem;
+using BleepStore.Storage.Pool.Disks;
 using BleepStore.Tests.Support.Http;
 using BleepStore.Tests.Support.Servers;
 
@@ -42,8 +46,26 @@ public sealed class MinioStartupTests : IDisposable
             ("rootuser", "root-secret-1", Path.Join("/data", "objects"), LogFormat.Json)
         );
         MinioStartup.FindWarnings(options, _variables).ShouldBeEmpty();
-        ServerCommand.TrimProgramName(["minio", "server", "/data"]).ShouldBe(["server", "/data"]);
     }
+
+    [Theory]
+    [InlineData("minio server /data", "server /data")]
+    [InlineData("--compat server --quiet /data", "server --compat --quiet /data")]
+    [InlineData("minio --json -S server server /data", "server --json -S server /data")]
+    [InlineData("--certs-dir=/certs --no-compat server /data", "server --certs-dir=/certs --no-compat /data")]
+    public void MinIOs_global_flags_can_precede_the_command(string line, string expected)
+    {
+        var words = ServerCommand.Normalize(line.Split(' '));
+        words.ShouldBe(expected.Split(' '));
+        Load(words[1..]).Storage.LocalRoot.ShouldBe(Path.Join("/data", "objects"));
+    }
+
+    [Theory]
+    [InlineData("--data", "server")]
+    [InlineData("bucket", "create", "server")]
+    [InlineData("-S")]
+    public void Other_command_lines_are_unchanged(params string[] words) =>
+        ServerCommand.Normalize(words).ShouldBe(words);
 
     [Fact]
     public void Flags_and_own_settings_override_MinIOs_variables_which_override_the_image()
@@ -253,10 +275,47 @@ public sealed class MinioStartupTests : IDisposable
         Directory.CreateDirectory(_directory.Join(".minio.sys"));
         await using var second = await TestServer.StartAsync(options => options.DataDirectory = _directory.Path);
         (await second.SendAsync("HEAD", "/files")).Status.ShouldBe(200);
-        MinioStartup
-            .FindWarnings(Load(_directory.Path), _variables)
-            .ShouldHaveSingleItem()
-            .ShouldContain("bleepstore import");
+        var warnings = MinioStartup.FindWarnings(Load(_directory.Path), _variables);
+        warnings.Count.ShouldBe(2);
+        warnings[0].ShouldContain("bleepstore import");
+        warnings[1].ShouldContain("mc rb");
+    }
+
+    [Theory]
+    [InlineData("store", true)]
+    [InlineData("photos/.store", true)]
+    [InlineData(".minio.sys/store", true)]
+    [InlineData(".store", false)]
+    [InlineData(".store/disk", false)]
+    public void A_new_store_or_disk_is_rejected_where_MinIO_can_delete_it(string folder, bool isRejected)
+    {
+        Directory.CreateDirectory(_directory.Join(".minio.sys"));
+        var path = _directory.Join(folder);
+
+        var failure = Record.Exception(() => MinioDataDirectory.Reject(Load(path)));
+        (failure is CommandException).ShouldBe(isRejected);
+        ReadDisk(path).IsMissing.ShouldBe(!isRejected);
+        Directory.CreateDirectory(path);
+        (ReadDisk(path).Problem is not null).ShouldBe(isRejected);
+        ReadDisk(_directory.Path).Problem.ShouldNotBeNull().ShouldContain(_directory.Join(".bleepstore"));
+
+        static DirectoryContent ReadDisk(string disk) => DirectoryContent.Read(new PhysicalFileSystem(), disk, "store");
+    }
+
+    [Theory]
+    [InlineData("d1/.minio.sys", "MinIO's drives")]
+    [InlineData("photos/2030", "other files")]
+    public async Task Only_the_first_start_beside_other_data_warns(string folder, string expected)
+    {
+        Directory.CreateDirectory(_directory.Join("lost+found"));
+        Directory.CreateDirectory(_directory.Join("objects"));
+        MinioStartup.FindWarnings(Load(_directory.Path), _variables).ShouldBeEmpty();
+
+        Directory.CreateDirectory(_directory.Join(folder));
+        MinioStartup.FindWarnings(Load(_directory.Path), _variables).ShouldHaveSingleItem().ShouldContain(expected);
+
+        await using var server = await StartAsync();
+        MinioStartup.FindWarnings(Load(_directory.Path), _variables).ShouldBeEmpty();
     }
 
     private async Task<ServerHost> StartAsync()

@@ -42,9 +42,13 @@ internal sealed record DirectoryContent(string RealPath)
             return content is { Identity: null, Store: null }
                 ? content with
                 {
-                    Problem = FindForeignFiles(fileSystem, path),
+                    Problem = MinioFolders.FindDanger(path) ?? FindForeignFiles(fileSystem, path),
                 }
                 : content;
+        }
+        catch (DirectoryNotFoundException) when (MinioFolders.FindDanger(path) is { } danger)
+        {
+            return content with { Problem = $"The directory does not exist. {danger}" };
         }
         catch (DirectoryNotFoundException)
         {
@@ -99,6 +103,11 @@ internal sealed record DirectoryContent(string RealPath)
 
     private static string? FindForeignFiles(IFileSystem fileSystem, string path)
     {
+        if (MinioFolders.IsDrive(path))
+        {
+            return $"The directory holds MinIO's data, and a new disk must be empty. {MinioFolders.Advise(path)}";
+        }
+
         const int MaxExamined = 300;
         var names = fileSystem
             .List(path)
