@@ -18,6 +18,15 @@ internal sealed class BrowserRequests(
     public static bool Includes(IncomingRequest incoming) =>
         incoming.IsWebsite || incoming.Headers.Origin.Count > 0 || incoming.Method == "OPTIONS";
 
+    /// <summary>Marks a response that an Origin header would have changed. It uses the bucket that the request has already loaded.</summary>
+    public void VaryByOrigin(Exchange exchange)
+    {
+        if (exchange.CrossOrigin is null && crossOrigin.HasRules(exchange.Bucket))
+        {
+            exchange.CrossOrigin = CorsResponse.WithoutOrigin;
+        }
+    }
+
     /// <summary>
     /// Handles CORS preflight and website requests. For any other request, saves the CORS response headers in the exchange and returns
     /// null.

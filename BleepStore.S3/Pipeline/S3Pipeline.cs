@@ -55,6 +55,7 @@ internal sealed partial class S3Pipeline(
                 response = await interceptor.BeforeResponseAsync(exchange, response);
             }
 
+            browsers.VaryByOrigin(exchange);
             response = await writer.WriteAsync(context, exchange, response);
         }
         catch (Exception e) when (context.RequestAborted.IsCancellationRequested || e is OperationCanceledException)

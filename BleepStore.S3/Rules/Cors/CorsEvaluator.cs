@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using BleepStore.Metadata;
+using BleepStore.Metadata.Records;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Configurations;
 using BleepStore.S3.Wire.Protocol;
@@ -48,6 +49,10 @@ internal sealed class CorsEvaluator(IMetadataStore metadata, DefaultOrigins defa
         && await FindRulesAsync(request.Bucket, cancellationToken) is { IsDefaultOrEmpty: false } rules
             ? new CorsResponse(corsRequest, rules.FirstOrDefault(corsRequest.IsAllowedBy))
             : null;
+
+    /// <summary>Returns true if the bucket or the server has CORS rules.</summary>
+    public bool HasRules(BucketRecord? bucket) =>
+        _default is not null || bucket?.Configurations.ContainsKey(CorsConfiguration.Document.Name) == true;
 
     /// <summary>Handles a preflight request, which requires no authentication.</summary>
     /// <returns>An error or the CORS result.</returns>

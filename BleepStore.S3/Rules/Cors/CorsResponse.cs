@@ -4,17 +4,21 @@ using BleepStore.S3.Rules.Configurations;
 namespace BleepStore.S3.Rules.Cors;
 
 /// <summary>The result of evaluating CORS rules for a request.</summary>
-/// <param name="Request">The cross-origin request.</param>
+/// <param name="Request">The cross-origin request, or null if it has no Origin header.</param>
 /// <param name="Rule">The matching rule, or null.</param>
-internal sealed record CorsResponse(CorsRequest Request, CorsRule? Rule)
+internal sealed record CorsResponse(CorsRequest? Request, CorsRule? Rule)
 {
     private const string Vary = "Origin, Access-Control-Request-Headers, Access-Control-Request-Method";
 
-    /// <summary>Adds CORS response headers if a rule matched.</summary>
+    public static CorsResponse WithoutOrigin { get; } = new(Request: null, Rule: null);
+
+    /// <summary>Adds <c>Vary</c>, and the CORS response headers if a rule matched.</summary>
     public void Write(IHeaderDictionary headers)
     {
-        if (Rule is null)
+        if (Request is null || Rule is null)
         {
+            // S3 omits this header. A cache would then reuse this response for an allowed origin, whose request the browser would block.
+            headers.Vary = "Origin";
             return;
         }
 

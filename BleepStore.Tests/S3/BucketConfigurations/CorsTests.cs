@@ -160,8 +160,10 @@ public sealed class CorsTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHo
         other.Headers.ShouldNotContain(header =>
             header.Key.StartsWith("Access-Control", StringComparison.OrdinalIgnoreCase)
         );
-        other.Header("Vary").ShouldBeNull();
-        (await bucket.GetAsync("key")).Header("Vary").ShouldBeNull();
+        other.Header("Vary").ShouldBe("Origin");
+        (await bucket.GetAsync("key")).Header("Vary").ShouldBe("Origin");
+        (await bucket.GetAsync("absent")).Header("Vary").ShouldBe("Origin");
+        (await bucket.GetAsync("key", ("If-None-Match", "*"))).Header("Vary").ShouldBe("Origin");
         (await bucket.PutAsync("key", "content", ("Origin", "http://exact.example")))
             .Header("Access-Control-Allow-Origin")
             .ShouldBeNull("the rule allows no PUT");
