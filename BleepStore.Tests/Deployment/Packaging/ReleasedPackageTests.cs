@@ -11,6 +11,7 @@ namespace BleepStore.Tests.Deployment.Packaging;
 [Part(Parts.Packages)]
 public sealed class ReleasedPackageTests(ReleaseBuild release)
 {
+    private const string OldestAspire = "13.4.6";
     private const string NewestAspire = "17.0.0";
 
     private const string AspireApplication = """
@@ -60,6 +61,10 @@ public sealed class ReleasedPackageTests(ReleaseBuild release)
         var appHost = XDocument.Load(RepositoryFiles.Absolute("BleepStore.AppHost/BleepStore.AppHost.csproj"));
         return RunProgramAsync(appHost.Root!.Attribute("Sdk")!.Value, AspirePackages, AspireApplication);
     }
+
+    [Fact]
+    public Task The_Aspire_packages_serve_a_request_under_the_oldest_Aspire() =>
+        RunProgramAsync($"Aspire.AppHost.Sdk/{OldestAspire}", AspirePackages, AspireApplication);
 
     [Fact]
     public async Task The_Aspire_packages_serve_a_request_under_the_newest_Aspire()
