@@ -17,6 +17,10 @@ internal sealed class TransferHandler(TimeProvider time, Action<SocketsHttpHandl
     private const int KeepAliveIntervalSeconds = 5;
     private const int KeepAliveProbes = 4;
 
+    // TCP_USER_TIMEOUT of Linux covers a connection with unacknowledged data, which sends no keep-alive probes.
+    private const int TcpUserTimeout = 18;
+    private const int UnacknowledgedMilliseconds = 40_000;
+
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
 
     // A new connection resolves the host name again, so a failover by DNS takes effect.
@@ -78,6 +82,11 @@ internal sealed class TransferHandler(TimeProvider time, Action<SocketsHttpHandl
                 KeepAliveIntervalSeconds
             );
             socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, KeepAliveProbes);
+            if (OperatingSystem.IsLinux())
+            {
+                LimitUnacknowledgedTime(socket);
+            }
+
             await socket.ConnectAsync(context.DnsEndPoint, cancellationToken);
             return new NetworkStream(socket, ownsSocket: true);
         }
@@ -85,6 +94,19 @@ internal sealed class TransferHandler(TimeProvider time, Action<SocketsHttpHandl
         {
             socket.Dispose();
             throw;
+        }
+    }
+
+    private static void LimitUnacknowledgedTime(Socket socket)
+    {
+        try
+        {
+            var limit = BitConverter.GetBytes(UnacknowledgedMilliseconds * Deadlines.GetFactor());
+            socket.SetRawSocketOption((int)ProtocolType.Tcp, TcpUserTimeout, limit);
+        }
+        catch (SocketException)
+        {
+            // Some emulators of Linux lack the option. The stall timeout still ends the request.
         }
     }
 

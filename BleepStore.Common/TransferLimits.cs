@@ -13,11 +13,11 @@ internal sealed record TransferLimits
         Delays = new(TimeSpan.FromMilliseconds(200), TimeSpan.FromSeconds(5), Jitter: 0.5),
     };
 
-    /// <summary>For backups, restores and imports. It outlasts an outage of five minutes, but not a backup's lock.</summary>
+    /// <summary>For backups, restores and imports. It outlasts an outage of five minutes and a stall, but not a backup's lock.</summary>
     public static readonly TransferLimits Command = new()
     {
-        Outage = TimeSpan.FromMinutes(6),
-        Throttling = TimeSpan.FromMinutes(6),
+        Outage = TimeSpan.FromMinutes(7),
+        Throttling = TimeSpan.FromMinutes(7),
         RequiresContact = true,
     };
 
@@ -37,6 +37,9 @@ internal sealed record TransferLimits
     public TimeSpan Throttling { get; init; } = TimeSpan.MaxValue;
 
     public Backoff Delays { get; init; } = new(TimeSpan.FromMilliseconds(200), TimeSpan.FromSeconds(10), Jitter: 0.5);
+
+    /// <summary>True if the first retry has no delay.</summary>
+    public bool RetriesAtOnce { get; init; }
 
     /// <summary>True to wait out an outage only if the server has responded before, so that a wrong address fails at once.</summary>
     public bool RequiresContact { get; init; }

@@ -50,6 +50,12 @@ internal sealed class TransferPolicy(TransferLimits limits, TimeProvider time, A
     {
         Interlocked.Increment(ref _responses);
         _hasGivenUp = false;
+        OnProgress();
+    }
+
+    /// <summary>Ends the report of an outage, because data is moving.</summary>
+    public void OnProgress()
+    {
         if (Interlocked.Exchange(ref _isWaiting, false))
         {
             onWaiting?.Invoke(null);

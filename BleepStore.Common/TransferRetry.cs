@@ -43,7 +43,7 @@ internal sealed class TransferRetry(TransferPolicy policy, TimeProvider time)
         {
             TransferFault.Failed => ++_errors < limits.Attempts && _waited < limits.Outage,
             TransferFault.Unavailable => CanWait(cause, limits.Outage),
-            TransferFault.Throttled => CanWaitForThrottling(cause),
+            TransferFault.Throttled => _waited < limits.Throttling,
             _ => false,
         };
         if (!canRetry)
@@ -52,23 +52,14 @@ internal sealed class TransferRetry(TransferPolicy policy, TimeProvider time)
         }
 
         _responses = policy.Responses;
-        var delay = limits.Delays.DelayAfter(Failures);
+        var step = limits.RetriesAtOnce ? Failures - 1 : Failures;
+        var delay = step == 0 ? TimeSpan.Zero : limits.Delays.DelayAfter(step);
         var start = time.GetTimestamp();
         await Task.Delay(delay, time, cancellationToken);
         _waited += time.GetElapsedTime(start);
         Volatile.Write(ref _idleSince, time.GetTimestamp());
         _hasProgressed = false;
         return true;
-    }
-
-    private bool CanWaitForThrottling(Exception cause)
-    {
-        if (Failures > 1 && policy.Responses == _responses)
-        {
-            policy.OnOutage(cause);
-        }
-
-        return _waited < policy.Limits.Throttling;
     }
 
     private bool CanWait(Exception cause, TimeSpan limit)

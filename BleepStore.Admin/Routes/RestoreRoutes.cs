@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization;
+using BleepStore.Configuration.Values;
 using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Transfer.Backups;
@@ -26,6 +27,10 @@ internal sealed record RestoreRequest : BackupTargetRequest
     /// <summary>Sent only if set, because release 0.5.0 rejects unknown fields.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Partial { get; init; }
+
+    /// <summary>The maximum number of bytes per second, such as <c>50MiB</c>. Sent only if set.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public string? Rate { get; init; }
 }
 
 /// <summary><c>/admin/restore</c>: POST starts a bucket restore, GET returns its status, and DELETE cancels it.</summary>
@@ -56,11 +61,20 @@ internal sealed class RestoreRoutes(BucketRestoreJobs jobs, BackupOptions option
             return AdminResponse.BadRequest("snapshot must be a snapshot name, a name prefix or a time.");
         }
 
+        var rate = 0L;
+        if (body.Rate is not null && !ByteSizes.TryParse(body.Rate, out rate))
+        {
+            return AdminResponse.BadRequest(
+                "rate must be a number of bytes per second, such as 50MiB, or 0 for no limit."
+            );
+        }
+
         try
         {
             var target = BackupTargets.Open(body.RequireTarget(), () =>
                 body.ResolveAccess(options.UseManagedIdentity, environment.Variables)
             );
+            target.Line.Limit(rate);
             var settings = new BucketRestoreSettings(
                 body.Bucket,
                 body.Prefix ?? "",

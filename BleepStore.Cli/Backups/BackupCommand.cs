@@ -104,7 +104,7 @@ internal static class BackupCommand
         CancellationToken cancellationToken
     )
     {
-        await using var target = BackupTargets.Open(arguments.Target, arguments.Access);
+        await using var target = arguments.OpenTarget(errors);
         var repository = new BackupRepository(target);
         var names = await repository.ListSnapshotsAsync(cancellationToken);
         var exitCode = ExitCodes.Success;
@@ -158,7 +158,7 @@ internal static class BackupCommand
             await RequireOwnerAsync(arguments, store: null, signals.Stop);
         }
 
-        await using var target = BackupTargets.Open(arguments.Target, arguments.Access);
+        await using var target = arguments.OpenTarget(errors);
         var repository = new BackupRepository(target);
         if ((await repository.ListSnapshotsAsync(signals.Stop)).IsEmpty)
         {
@@ -183,6 +183,7 @@ internal static class BackupCommand
         bool mergeTimelines,
         bool isDryRun,
         TextWriter output,
+        TextWriter errors,
         CancellationToken cancellationToken
     )
     {
@@ -190,7 +191,7 @@ internal static class BackupCommand
         var keep = arguments.Settings.Keep
             ?? throw new ConfigurationException("--keep is required. Specify the number of snapshots to keep.");
         await RequireOwnerAsync(arguments, store: null, signals.Stop);
-        await using var target = BackupTargets.Open(arguments.Target, arguments.Access);
+        await using var target = arguments.OpenTarget(errors);
         var result = await BackupPruning.PruneAsync(
             new BackupRepository(target),
             new RetentionPolicy(keep, MergeTimelines: mergeTimelines),

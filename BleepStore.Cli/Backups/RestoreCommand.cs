@@ -11,10 +11,10 @@ using BleepStore.Provisioning.Store;
 using BleepStore.Provisioning.Store.Restore;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Wire.Protocol;
+using BleepStore.Storage;
 using BleepStore.Storage.Tiers;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Backups.Salvage;
-using BleepStore.Transfer.Backups.Targets;
 using BleepStore.Transfer.Moves;
 
 namespace BleepStore.Cli.Backups;
@@ -41,7 +41,7 @@ internal static class RestoreCommand
         using var signals = new StopSignals(cancellationToken);
         var options = ConfigurationLoader.Load(arguments.File, environment, arguments.Flags);
         await FileOwners.RequireForCommandAsync(options, signals.Stop);
-        await using var target = BackupTargets.Open(arguments.Target, arguments.Access);
+        await using var target = arguments.OpenTarget(errors);
         var repository = new BackupRepository(target);
         var findings = new List<Finding>();
         var survey = await SurveyAsync(repository, choices, findings.Add, errors, signals.Stop);
@@ -82,6 +82,7 @@ internal static class RestoreCommand
                 host,
                 manifest.StoreId,
                 manifest.HighestBoot,
+                new RestorePlan(survey, salvage is null ? null : key),
                 signals.Stop
             )
         )
@@ -113,18 +114,24 @@ internal static class RestoreCommand
             findings.ForEach(run.Report);
             var metadata = destination.Metadata;
             await using (
-                var tiers = await RestoreTiers.OpenAsync(metadata, manifest.TierBytes ?? [], options, host, Warn, token)
+                var tiers = await RestoreTiers.OpenAsync(
+                    metadata,
+                    manifest.TierBytes ?? [],
+                    destination.Journal?.Tiers,
+                    options,
+                    host,
+                    Warn,
+                    token
+                )
             )
             {
-                RequireFreeSpace(manifest, destination, tiers.Tiers);
-
-                // Only a tier without rows can get its first owner file.
-                await Task.WhenAll(tiers.Tiers.All.Select(tier => tier.CheckHealthAsync(token).AsTask()));
-                await RestoreCode.ApplyAsync(destination.Storage, survey.Properties, Warn, token);
+                var kept = await PrepareAsync(survey, destination, tiers.Tiers, errors, Warn, token);
                 var restore = new StoreRestore(repository, metadata, destination.Storage, tiers.Tiers, arguments.Time)
                 {
                     ConfiguredTiers = [.. options.Tiers.Select(tier => tier.Definition)],
                     Salvage = salvage,
+                    Journal = destination.Journal,
+                    Kept = kept,
                 };
                 await restore.RunAsync(manifest, run, token);
             }
@@ -139,6 +146,45 @@ internal static class RestoreCommand
             isRestored = true;
             await ShowClusterStepsAsync(options, hasNewKey: key is { IsNew: true }, errors);
         }
+    }
+
+    /// <summary>Readies the storage and the tiers, and returns the blobs that an interrupted run has restored.</summary>
+    private static async Task<BlobIdSet> PrepareAsync(
+        SnapshotSurvey survey,
+        RestoreTarget destination,
+        StorageTiers tiers,
+        TextWriter errors,
+        Action<string> warn,
+        CancellationToken cancellationToken
+    )
+    {
+        var journal = destination.Journal;
+        if (journal?.Tiers is null)
+        {
+            RequireFreeSpace(survey.Manifest, destination, tiers, keptBytes: 0);
+            await RestoreCode.ApplyAsync(destination.Storage, survey.Properties, warn, cancellationToken);
+            journal?.RecordTiers(tiers.All.Select(tier => tier.Name));
+        }
+
+        // Only a tier without rows can get its first owner file.
+        await Task.WhenAll(tiers.All.Select(tier => tier.CheckHealthAsync(cancellationToken).AsTask()));
+        if (journal is not { HasAllRows: true })
+        {
+            return new BlobIdSet();
+        }
+
+        var leftovers = new RestoreLeftovers(journal);
+        var keptBytes = await leftovers.SortAsync(destination.Storage, cancellationToken);
+        RequireFreeSpace(survey.Manifest, destination, tiers, keptBytes);
+        foreach (var tier in tiers.All)
+        {
+            keptBytes += await leftovers.SortAsync(tier, cancellationToken);
+        }
+
+        await errors.WriteLineAsync(
+            $"bleepstore: Continuing the interrupted restore, which has stored {ByteSizes.Describe(keptBytes)}."
+        );
+        return leftovers.Kept;
     }
 
     /// <summary>Selects the snapshot and reads all of its metadata, so that a refusal leaves the destination empty.</summary>
@@ -231,9 +277,14 @@ internal static class RestoreCommand
         }
     }
 
-    private static void RequireFreeSpace(SnapshotManifest manifest, RestoreTarget destination, StorageTiers tiers)
+    private static void RequireFreeSpace(
+        SnapshotManifest manifest,
+        RestoreTarget destination,
+        StorageTiers tiers,
+        long keptBytes
+    )
     {
-        var needed = manifest.Bytes - tiers.All.Sum(tier => manifest.TierBytes![tier.Name]);
+        var needed = manifest.Bytes - keptBytes - tiers.All.Sum(tier => manifest.TierBytes![tier.Name]);
         if (destination.Storage.FreeBytes < needed)
         {
             throw new IOException(

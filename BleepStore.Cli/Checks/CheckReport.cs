@@ -153,8 +153,8 @@ internal sealed class CheckReport(TextWriter output, TextWriter errors, bool isJ
 
             var tally = _run.GetTotals();
             var numbers =
-                $"{tally.Records} objects and parts, {ByteSizes.Describe(tally.BytesRead)} read, "
-                + $"{ByteSizes.Describe(tally.BytesRead / elapsed.TotalSeconds)}/s, {tally.Damaged} damaged";
+                $"{tally.Records} objects and parts, {ByteSizes.Describe(_run.BytesSoFar)} read, "
+                + $"{ByteSizes.Describe(_run.BytesSoFar / elapsed.TotalSeconds)}/s, {tally.Damaged} damaged";
             var percent = _run.Progress is { } known
                 ? string.Create(CultureInfo.InvariantCulture, $" {known * 100:0}%")
                 : "";
@@ -162,12 +162,12 @@ internal sealed class CheckReport(TextWriter output, TextWriter errors, bool isJ
             {
                 var filled = (int)((_run.Progress ?? 0) * BarWidth);
                 _report.ShowBar(
-                    $"{_run.Name} {_run.Phase} [{new string('#', filled)}{new string(' ', BarWidth - filled)}]{percent}  {numbers}"
+                    $"{_run.Name} {_run.Activity} [{new string('#', filled)}{new string(' ', BarWidth - filled)}]{percent}  {numbers}"
                 );
             }
             else
             {
-                _report.ShowLine($"{_run.Name}: {_run.Phase}{percent}, {numbers}");
+                _report.ShowLine($"{_run.Name}: {_run.Activity}{percent}, {numbers}");
             }
         }
     }

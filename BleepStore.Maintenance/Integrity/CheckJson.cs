@@ -26,10 +26,10 @@ internal static class CheckJson
             new ProgressView(
                 "progress",
                 run.Name,
-                run.Phase,
+                run.Activity,
                 run.Progress,
                 tally.Records,
-                tally.BytesRead,
+                run.BytesSoFar,
                 tally.Damaged,
                 tally.Orphans
             )
@@ -118,11 +118,11 @@ internal static class CheckJson
             run.IsStorageUnavailable,
             run.StartedAt,
             run.EndedAt,
-            run.Phase,
+            run.Activity,
             run.Progress,
             tally.Records,
             tally.Blobs,
-            tally.BytesRead,
+            run.BytesSoFar,
             tally.Damaged,
             tally.Repaired,
             tally.Orphans,

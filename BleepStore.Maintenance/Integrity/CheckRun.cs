@@ -20,11 +20,14 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
     /// <summary>The number of findings kept in memory. Further findings are only counted and passed to the callback.</summary>
     public const int MaxRetainedFindings = 1000;
 
+    private const double MaxUnconfirmedProgress = 0.99;
+
     private readonly Lock _lock = new();
     private readonly List<Finding> _findings = [];
     private long _records;
     private long _blobs;
     private long _bytes;
+    private long _movedBytes;
     private long _skipped;
     private long _damaged;
     private long _repaired;
@@ -66,11 +69,25 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
     /// <summary>The name of the current phase.</summary>
     public string Phase { get; private set; } = "";
 
+    /// <summary>Why the run cannot advance at the moment, or null if it can.</summary>
+    public string? Waiting { get; set; }
+
+    /// <summary>The phase to display.</summary>
+    public string Activity => State == CheckState.Running ? Waiting ?? Phase : Phase;
+
+    /// <summary>The bytes to display. While the run lasts, they include those of unfinished transfers.</summary>
+    public long BytesSoFar =>
+        Math.Max(Interlocked.Read(ref _bytes), State == CheckState.Running ? Interlocked.Read(ref _movedBytes) : 0);
+
     /// <summary>The estimated progress of the phase from 0 to 1, or null if unknown.</summary>
     public double? Progress =>
-        State == CheckState.Done ? 1
-        : _expectedBytes > 0 ? Math.Min(1, (double)Interlocked.Read(ref _bytes) / _expectedBytes)
-        : _progress;
+        _expectedBytes switch
+        {
+            _ when State == CheckState.Done => 1,
+            <= 0 => _progress,
+            var expected when Interlocked.Read(ref _bytes) >= expected => 1,
+            var expected => Math.Min(MaxUnconfirmedProgress, (double)BytesSoFar / expected),
+        };
 
     /// <summary>Appends to <see cref="Limitation"/>. Does nothing if <paramref name="text"/> is null.</summary>
     public void AddLimitation(string? text) =>
@@ -91,6 +108,7 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
         Phase = phase;
         _progress = null;
         _expectedBytes = expectedBytes;
+        Interlocked.Exchange(ref _movedBytes, Interlocked.Read(ref _bytes));
     }
 
     /// <summary>Updates the progress of the current phase.</summary>
@@ -104,6 +122,9 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
     public void CountBlob() => Count(ref _blobs, 1);
 
     public void CountBytes(long bytes) => Count(ref _bytes, bytes);
+
+    /// <summary>Counts bytes in transit, which <see cref="CountBytes"/> confirms later. A negative number takes them back.</summary>
+    public void CountMovedBytes(long bytes) => Count(ref _movedBytes, bytes);
 
     /// <summary>Counts an item that could not be verified because of concurrent writes.</summary>
     public void CountSkipped() => Interlocked.Increment(ref _skipped);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
 
@@ -9,7 +10,13 @@ namespace BleepStore.Metadata.Commands;
 /// </summary>
 public sealed record RestoreRows : MetadataCommand<bool>
 {
+    /// <summary>The store property that holds <see cref="Position"/> while a restore writes its rows.</summary>
+    internal const string PositionProperty = "restored_rows";
+
     public required ImmutableArray<SnapshotRow> Rows { get; init; }
+
+    /// <summary>The number of rows that are restored once this command commits, or null not to record it.</summary>
+    internal long? Position { get; init; }
 
     /// <summary>The names of the rows' buckets by ID, which the schedule of restore periods needs.</summary>
     internal ImmutableDictionary<long, string> BucketNames { get; init; } = ImmutableDictionary<long, string>.Empty;
@@ -22,7 +29,9 @@ public sealed record RestoreRows : MetadataCommand<bool>
 
     /// <inheritdoc/>
     internal override CommandParts<bool>? Split(int rows) =>
-        CommandParts.Of<SnapshotRow, bool>(Rows, rows / 6, part => this with { Rows = part }, _ => true);
+        Position is not null
+            ? null
+            : CommandParts.Of<SnapshotRow, bool>(Rows, rows / 6, part => this with { Rows = part }, _ => true);
 
     /// <inheritdoc/>
     public override bool Apply(IMetadataTransaction transaction)
@@ -30,6 +39,11 @@ public sealed record RestoreRows : MetadataCommand<bool>
         foreach (var row in Rows)
         {
             Restore(transaction, row);
+        }
+
+        if (Position is { } position)
+        {
+            transaction.PutProperty(PositionProperty, position.ToString(CultureInfo.InvariantCulture));
         }
 
         return true;

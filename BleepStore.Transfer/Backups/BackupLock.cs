@@ -51,6 +51,7 @@ internal sealed class BackupLock(BackupRepository repository, TimeProvider time,
             await repository.Target.WriteAsync(_file, ReadOnlyMemory<byte>.Empty, cancellationToken);
             if (await FindHolderAsync(cancellationToken) is null)
             {
+                repository.Target.GuardChanges(EnsureHeldAsync);
                 var renewal = Job.Every("backup_lock_renewal", RenewInterval, RenewAsync) with
                 {
                     InitialDelay = RenewInterval,
@@ -89,6 +90,7 @@ internal sealed class BackupLock(BackupRepository repository, TimeProvider time,
         await _released.CancelAsync();
         await _renewal.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _released.Dispose();
+        repository.Target.GuardChanges(check: null);
         using var timeout = new CancellationTokenSource(ReleaseTimeout);
         try
         {

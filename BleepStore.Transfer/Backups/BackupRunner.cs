@@ -18,7 +18,7 @@ namespace BleepStore.Transfer.Backups;
 /// <summary>Options for one backup run.</summary>
 /// <param name="Keep">The number of complete snapshots to keep, including the new one, or null to keep all.</param>
 /// <param name="WithRootKey">True to include the root key, which encrypts the store's secrets, unless a key service protects it.</param>
-/// <param name="BytesPerSecond">The maximum rate for reading object data, or 0 for no limit.</param>
+/// <param name="BytesPerSecond">The maximum rate to and from the target, or 0 for no limit.</param>
 /// <param name="IsScheduled">True for a scheduled run, and false for a run that an operator started.</param>
 internal sealed record BackupSettings(
     int? Keep = null,
@@ -97,6 +97,8 @@ internal sealed class BackupRunner(
         }
 
         progress.Begin("checking the target");
+        target.Line.Limit(settings.BytesPerSecond);
+        TargetProgress.Attach(target, progress);
         var repository = new BackupRepository(target);
         await RequirePresentAsync(repository, settings, cancellationToken);
         await RejectOwnBucketAsync(target, cancellationToken);
@@ -288,16 +290,8 @@ internal sealed class BackupRunner(
 
         // From here on, garbage collection must keep only the blobs that have not been copied to the backup yet.
         reader.KeepOnly(new HeldContent { Others = id => writer.Missing.Contains(new BlobId(id)) });
-        progress.Begin("objects", writer.MissingBytes);
-        var copier = new BlobCopier(
-            catalog,
-            run,
-            metadata,
-            storage,
-            Tiers,
-            writer,
-            new BandwidthLimiter(settings.BytesPerSecond, time)
-        );
+        progress.Begin(TargetProgress.DataPhase, writer.MissingBytes);
+        var copier = new BlobCopier(catalog, run, metadata, storage, Tiers, writer);
         await copier.CopyAsync(progress, cancellationToken);
         manifest = manifest with { Damaged = progress.GetTotals().Damaged - damagedBefore + copier.Postponed };
         if (manifest.Damaged == 0)

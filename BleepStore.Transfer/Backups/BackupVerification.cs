@@ -16,6 +16,7 @@ internal sealed class BackupVerification(BackupRepository repository)
         // List the snapshots before loading the pack catalog. Otherwise, a concurrent backup could add a snapshot whose packs are not
         // in the catalog.
         progress.Begin("metadata");
+        TargetProgress.Attach(repository.Target, progress);
         var names = await repository.ListSnapshotsAsync(cancellationToken);
         var marked = await repository.Marks.ListAsync(cancellationToken);
         using var catalog = new PackCatalog(repository);
@@ -23,11 +24,12 @@ internal sealed class BackupVerification(BackupRepository repository)
         using var lost = new BackupBlobSet();
         await CollectBlobsAsync(lost, progress, cancellationToken);
 
-        progress.Begin("objects");
+        progress.Begin(TargetProgress.DataPhase);
         await PackScan.RunAsync(
             catalog,
             lost,
             (_, content, token) => content.CopyToAsync(Stream.Null, token),
+            afterPack: null,
             progress,
             cancellationToken
         );

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
-using BleepStore.Common;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
@@ -24,8 +23,7 @@ internal sealed class BlobCopier(
     IMetadataStore metadata,
     IObjectStorage storage,
     StorageTiers tiers,
-    SnapshotWriter snapshot,
-    BandwidthLimiter throttle
+    SnapshotWriter snapshot
 )
 {
     private const int ConcurrentPacks = 4;
@@ -153,6 +151,7 @@ internal sealed class BlobCopier(
 
         foreach (var piece in batch)
         {
+            progress.CountBytes(_postponed.Contains(new BlobId(piece.Segment.BlobId)) ? 0 : piece.Length);
             if (_piecesLeft.AddOrUpdate(piece.Group, 0, (_, left) => left - 1) == 0)
             {
                 var id = new BlobId(piece.Segment.BlobId);
@@ -218,9 +217,6 @@ internal sealed class BlobCopier(
 
             await ReportAsync(piece, e, progress, cancellationToken);
         }
-
-        progress.CountBytes(length);
-        await throttle.WaitAsync(length, cancellationToken);
     }
 
     private async Task ReportAsync(Piece piece, Exception error, CheckRun progress, CancellationToken cancellationToken)

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.Globalization;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
@@ -36,6 +37,7 @@ internal sealed class StoreRestore(
     private readonly ConcurrentQueue<BlobPlace> _written = [];
     private readonly Dictionary<long, string> _buckets = [];
     private bool _hasJoinedCopies;
+    private long _keptBytes;
 
     /// <summary>All tiers of the restored store, including those that receive no data.</summary>
     public IReadOnlyList<TierDefinition> ConfiguredTiers { get; init; } = [];
@@ -43,20 +45,28 @@ internal sealed class StoreRestore(
     /// <summary>Provides the rows if the snapshot lacks metadata or its root key.</summary>
     public SnapshotSalvage? Salvage { get; init; }
 
+    /// <summary>Records the progress. Null if an interrupted restore cannot continue.</summary>
+    public RestoreJournal? Journal { get; init; }
+
+    /// <summary>The blobs that an earlier run has restored.</summary>
+    public BlobIdSet Kept { get; init; } = new();
+
     /// <summary>Restores the snapshot. Everything is durable on return.</summary>
     public async Task RunAsync(SnapshotManifest manifest, CheckRun progress, CancellationToken cancellationToken)
     {
         progress.Begin("metadata");
+        TargetProgress.Attach(repository.Target, progress);
         using var pending = new BackupBlobSet(keepsIds: true);
         await RestoreRowsAsync(manifest, pending, progress, cancellationToken);
 
-        progress.Begin("objects", manifest.Bytes);
         using var catalog = new PackCatalog(repository);
         await catalog.LoadAsync(cancellationToken);
+        progress.Begin(TargetProgress.DataPhase, manifest.Bytes - _keptBytes);
         await PackScan.RunAsync(
             catalog,
             pending,
             (blob, content, token) => WriteBlobAsync(blob.Id, content, blob.Length, token),
+            afterPack: token => SaveLocationsAsync(minimum: 1, token),
             progress,
             cancellationToken
         );
@@ -108,7 +118,7 @@ internal sealed class StoreRestore(
         CancellationToken cancellationToken
     )
     {
-        var rows = new RowRestorer(metadata, time);
+        var rows = new RowRestorer(metadata, time) { StoredRows = await CountStoredRowsAsync(cancellationToken) };
 
         // A pool's blob needs a locator. A pool also accepts the blobs of a single directory, which have none.
         var redirection = new TierRedirection(
@@ -137,7 +147,14 @@ internal sealed class StoreRestore(
             _hasJoinedCopies |= isJoined;
             foreach (var blob in isJoined ? [] : BackupBlob.AllOf(row, manifest.Format))
             {
-                blobs.Add(blob);
+                if (Kept.Contains(blob.Id))
+                {
+                    _keptBytes += blob.Length;
+                }
+                else
+                {
+                    blobs.Add(blob);
+                }
             }
 
             foreach (var ready in redirection.Add(isJoined ? JoinedCopies.Join(row) : row))
@@ -147,12 +164,34 @@ internal sealed class StoreRestore(
         }
 
         await rows.FlushAsync(cancellationToken);
+        if (Journal is not null)
+        {
+            Journal.RecordRows();
+            await CarriedProperties.WriteAsync(
+                metadata,
+                RestoreRows.PositionProperty,
+                value: null,
+                time.GetUtcNow(),
+                cancellationToken
+            );
+        }
 
         // The restored store has other disks than the snapshot's pool.
         foreach (var (name, value) in properties.Where(property => !CarriedProperties.IsOfPool(property.Key)))
         {
             await CarriedProperties.WriteAsync(metadata, name, value, time.GetUtcNow(), cancellationToken);
         }
+    }
+
+    private async Task<long?> CountStoredRowsAsync(CancellationToken cancellationToken)
+    {
+        if (Journal is null)
+        {
+            return null;
+        }
+
+        var position = await metadata.FindPropertyAsync(RestoreRows.PositionProperty, cancellationToken);
+        return Journal.HasAllRows ? long.MaxValue : long.Parse(position ?? "0", CultureInfo.InvariantCulture);
     }
 
     private string? FindTier(string storageClass) =>
@@ -230,6 +269,7 @@ internal sealed class StoreRestore(
             address = address with { IsPart = !await IsWholeObjectAsync(owner, cancellationToken) };
         }
 
+        Journal?.Forget(id);
         var written = await place.WriteAsync(address, content, length, cancellationToken);
         _written.Enqueue(new BlobPlace(owner.BlobId, written.Backend, written.Locator, written.StoredLength));
         await SaveLocationsAsync(RowsPerCommand, cancellationToken);
@@ -249,6 +289,7 @@ internal sealed class StoreRestore(
                 new MoveBlobs { Time = time.GetUtcNow(), Places = batch.ToImmutable() },
                 cancellationToken
             );
+            Journal?.RecordBlobs(batch.Select(place => new BlobId(place.BlobId)));
         }
     }
 

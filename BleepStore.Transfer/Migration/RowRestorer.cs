@@ -16,6 +16,10 @@ internal sealed class RowRestorer(IMetadataStore metadata, TimeProvider time)
     private readonly ImmutableArray<SnapshotRow>.Builder _rows = ImmutableArray.CreateBuilder<SnapshotRow>();
     private ImmutableDictionary<long, string> _buckets = ImmutableDictionary<long, string>.Empty;
     private int _bytes;
+    private long _position;
+
+    /// <summary>The number of rows that an earlier run has stored. If it is set, each batch records the new number.</summary>
+    public long? StoredRows { get; init; }
 
     /// <summary>Buffers a row. It is stored no later than the next <see cref="FlushAsync"/>.</summary>
     /// <exception cref="InvalidDataException">The row has so many segments that the engine could never delete it.</exception>
@@ -32,6 +36,11 @@ internal sealed class RowRestorer(IMetadataStore metadata, TimeProvider time)
         if (row.Record is BucketRecord bucket)
         {
             _buckets = _buckets.SetItem(bucket.BucketId, bucket.Name);
+        }
+
+        if (++_position <= StoredRows)
+        {
+            return;
         }
 
         _rows.Add(row);
@@ -51,6 +60,7 @@ internal sealed class RowRestorer(IMetadataStore metadata, TimeProvider time)
                 Time = time.GetUtcNow(),
                 Rows = _rows.ToImmutable(),
                 BucketNames = _buckets,
+                Position = StoredRows is null ? null : _position,
             },
             cancellationToken
         );

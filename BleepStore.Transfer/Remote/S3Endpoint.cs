@@ -1,9 +1,11 @@
+using System.Buffers;
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using System.Text;
 using System.Xml;
 using System.Xml.Linq;
 using Amazon.Runtime;
+using BleepStore.Common;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Protocol;
 
@@ -52,6 +54,9 @@ internal sealed class S3Endpoint(
     /// <summary>Whether the handler reads the drives of a MinIO server instead of sending requests.</summary>
     public bool IsDrives { get; init; }
 
+    /// <summary>Retries, limits and reports the transfers with this server.</summary>
+    public TransferLine Line { get; init; } = new(TransferLimits.Command, time);
+
     public string UserAgent { get; init; } = "bleepstore-import";
 
     /// <summary>Sends a request once and returns a successful response without reading its body.</summary>
@@ -66,11 +71,15 @@ internal sealed class S3Endpoint(
                 signedRegion,
                 await credentials.GetCredentialsAsync().WaitAsync(cancellationToken)
             );
-            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            using var timeout = Line.StartStallTimer(cancellationToken);
 
             // Sending a streamed body can take arbitrarily long, so such a request gets no timeout here. The caller detects a stalled
             // transfer.
-            timeout.CancelAfter(call.Content is null ? StallTimeout : Timeout.InfiniteTimeSpan);
+            if (call.Content is not null)
+            {
+                timeout.Pause();
+            }
+
             var response = await _client.SendAsync(request, timeout.Token);
             if (response.IsSuccessStatusCode)
             {
@@ -132,12 +141,22 @@ internal sealed class S3Endpoint(
     public void Dispose() => _client.Dispose();
 
     /// <summary>Reads a response body that is a document.</summary>
-    public static async Task<string> ReadTextAsync(HttpResponseMessage response, CancellationToken cancellationToken)
+    public async Task<string> ReadTextAsync(HttpResponseMessage response, CancellationToken cancellationToken)
     {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(StallTimeout);
-        await response.Content.LoadIntoBufferAsync(MaxDocumentBytes, timeout.Token);
-        return Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(timeout.Token)).TrimStart('\uFEFF');
+        using var stall = Line.StartStallTimer(cancellationToken);
+        await using var body = await response.Content.ReadAsStreamAsync(stall.Token);
+        var text = new ArrayBufferWriter<byte>();
+        while (await body.ReadAsync(text.GetMemory(), stall.Token) is > 0 and var count)
+        {
+            text.Advance(count);
+            stall.Restart();
+            if (text.WrittenCount > MaxDocumentBytes)
+            {
+                throw new XmlException("The document is too large.");
+            }
+        }
+
+        return Encoding.UTF8.GetString(text.WrittenSpan).TrimStart('\uFEFF');
     }
 
     private static XElement? ParseError(string text)

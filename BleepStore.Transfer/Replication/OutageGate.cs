@@ -7,8 +7,6 @@ namespace BleepStore.Transfer.Replication;
 /// <summary>Holds back a destination's deliveries while it is unavailable, and probes it with one request at a time. Thread-safe.</summary>
 internal sealed partial class OutageGate(ReplicationContext context, string bucket, ReplicationQueue queue)
 {
-    private static readonly Backoff Delays = new(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(10));
-
     private readonly Lock _lock = new();
     private readonly WorkSignal _retry = new();
     private Task<bool> _probe = Task.FromResult(true);
@@ -76,7 +74,11 @@ internal sealed partial class OutageGate(ReplicationContext context, string buck
                 );
             }
 
-            await _retry.WaitAsync(Delays.DelayAfter(attempt), context.Time, cancellationToken);
+            await _retry.WaitAsync(
+                TransferLimits.Background.Delays.DelayAfter(attempt),
+                context.Time,
+                cancellationToken
+            );
             cancellationToken.ThrowIfCancellationRequested();
         }
     }

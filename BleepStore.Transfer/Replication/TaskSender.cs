@@ -43,6 +43,7 @@ internal sealed partial class TaskSender(
     private readonly SemaphoreSlim _small = new(MaxSmallRequests);
     private readonly SemaphoreSlim _large = new(MaxLargeRequests);
     private readonly ConcurrentDictionary<string, bool> _notes = new(StringComparer.Ordinal);
+    private readonly BrokenUploads _uploads = new();
     private long _warnedMinute;
     private volatile bool _replicatesDeletes;
 
@@ -359,7 +360,7 @@ internal sealed partial class TaskSender(
         };
     }
 
-    private static async Task<DeliveryResult> CallAsync(
+    private async Task<DeliveryResult> CallAsync(
         IReplicaDestination destination,
         ReplicationTaskKind kind,
         ReplicaJob job,
@@ -371,7 +372,7 @@ internal sealed partial class TaskSender(
             return await (
                 kind switch
                 {
-                    ReplicationTaskKind.Version => destination.SendAsync(job, cancellationToken),
+                    ReplicationTaskKind.Version => _uploads.SendAsync(destination, job, cancellationToken),
                     ReplicationTaskKind.Delete => destination.DeleteAsync(job, cancellationToken),
                     _ => destination.RecheckAsync(job, cancellationToken),
                 }

@@ -9,12 +9,13 @@ using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Local.Packs;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Transfer.Backups;
 
 namespace BleepStore.Provisioning.Store.Restore;
 
 /// <summary>
 /// A restore target for a SQLite database and a single storage directory. The database gets its final name in the last step, so a server
-/// never opens a partial store. If a restore is interrupted, the next restore deletes the leftover files.
+/// never opens a partial store. If a restore is interrupted, the same restore continues it, and any other deletes its files.
 /// </summary>
 internal sealed class LocalRestoreTarget : RestoreTarget
 {
@@ -31,6 +32,7 @@ internal sealed class LocalRestoreTarget : RestoreTarget
         BleepStoreOptions options,
         string storeId,
         uint highestBoot,
+        RestoreJournal journal,
         CancellationToken cancellationToken
     )
     {
@@ -47,11 +49,15 @@ internal sealed class LocalRestoreTarget : RestoreTarget
 
         if (File.Exists(database + UnfinishedSuffix))
         {
-            await RemoveInterruptedRestoreAsync(database + UnfinishedSuffix, root, cancellationToken);
+            await ResumeOrRemoveAsync(database + UnfinishedSuffix, root, journal, cancellationToken);
         }
 
-        RequireEmpty(root);
-        return await OpenStoresAsync(options, database, root, storeId, highestBoot, cancellationToken);
+        if (!journal.IsResumed)
+        {
+            RequireEmpty(root);
+        }
+
+        return await OpenStoresAsync(options, database, root, storeId, highestBoot, journal, cancellationToken);
     }
 
     /// <summary>Flushes the store and renames the database into place.</summary>
@@ -59,6 +65,7 @@ internal sealed class LocalRestoreTarget : RestoreTarget
     {
         await DisposeAsync();
         DurableFile.Move(_database + UnfinishedSuffix, _database);
+        Journal?.Delete();
     }
 
     [SuppressMessage(
@@ -72,6 +79,7 @@ internal sealed class LocalRestoreTarget : RestoreTarget
         string rootPath,
         string storeId,
         uint highestBoot,
+        RestoreJournal journal,
         CancellationToken cancellationToken
     )
     {
@@ -87,6 +95,11 @@ internal sealed class LocalRestoreTarget : RestoreTarget
                     NewStoreId = storeId,
                 }
             );
+            if (!journal.IsResumed)
+            {
+                journal.Start();
+            }
+
             var boot = await BeginBootAsync(metadata, highestBoot, cancellationToken);
             root.Claim(storeId, boot);
             return new LocalRestoreTarget(
@@ -96,7 +109,10 @@ internal sealed class LocalRestoreTarget : RestoreTarget
                     root,
                     packs: new PackOptions { Threshold = (int)options.Storage.LocalPackThreshold }
                 )
-            );
+            )
+            {
+                Journal = journal,
+            };
         }
         catch
         {
@@ -125,9 +141,10 @@ internal sealed class LocalRestoreTarget : RestoreTarget
         }
     }
 
-    private static async Task RemoveInterruptedRestoreAsync(
+    private static async Task ResumeOrRemoveAsync(
         string database,
         string rootPath,
+        RestoreJournal journal,
         CancellationToken cancellationToken
     )
     {
@@ -143,6 +160,14 @@ internal sealed class LocalRestoreTarget : RestoreTarget
             && await WasWrittenByAsync(database, root, cancellationToken)
         )
         {
+            if (journal.CanResume())
+            {
+                journal.Resume();
+                return;
+            }
+
+            journal.Delete();
+
             // Delete store.json and the database last: they are the proof that the other files belong to the interrupted restore.
             entries.FindAll(Directory.Exists).ForEach(directory => Directory.Delete(directory, recursive: true));
             File.Delete(Path.Join(rootPath, StorageRoot.IdentityFile));
@@ -155,9 +180,6 @@ internal sealed class LocalRestoreTarget : RestoreTarget
         }
     }
 
-    // Returns true if the restore that created this database also wrote the storage. Comparing store IDs is not enough, because the
-    // original store has the same ID. The boot numbers (which count server starts) must match too: each restore advances the boot number by
-    // a random amount and writes it to both the database and the storage.
     private static async Task<bool> WasWrittenByAsync(
         string database,
         StorageRoot root,
@@ -172,9 +194,7 @@ internal sealed class LocalRestoreTarget : RestoreTarget
                 IsReadOnly = true,
             }
         );
-        return metadata.StoreId == root.StoreId
-            && await metadata.ListBootsAsync(node: 0, cancellationToken) is [var boot]
-            && boot.Boot == root.HighestBoot;
+        return await HasWrittenAsync(metadata, root.Path, cancellationToken);
     }
 
     // Entries found on a new file system, or created by a restore before it writes store.json.

@@ -7,6 +7,7 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Transfer.Backups;
 
 namespace BleepStore.Provisioning.Store.Restore;
 
@@ -24,7 +25,7 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
     private MarkedRestoreTarget(IMetadataStore metadata, IObjectStorage storage, uint mark)
         : base(metadata, storage) => _markerBoot = mark;
 
-    /// <summary>Opens the target, which must be empty, and marks the restore as in progress.</summary>
+    /// <summary>Opens the target, which must be empty or hold the same interrupted restore, and marks the restore as in progress.</summary>
     [SuppressMessage(
         "Reliability",
         "CA2000",
@@ -35,6 +36,7 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
         HostEnvironmentValues environment,
         string storeId,
         uint highestBoot,
+        RestoreJournal? journal,
         CancellationToken cancellationToken
     )
     {
@@ -43,6 +45,24 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
             throw new CommandException(
                 ExitCodes.Usage,
                 "Cannot restore to an in-memory store. Configure a persistent metadata engine and storage backend."
+            );
+        }
+
+        if (
+            journal?.CanResume() == true
+            && File.Exists(options.Metadata.SqlitePath)
+            && await ResumeAsync(options, environment, journal, cancellationToken) is { } resumed
+        )
+        {
+            return resumed;
+        }
+
+        if (journal?.FindSnapshot() is { } snapshot && File.Exists(options.Metadata.SqlitePath))
+        {
+            throw new CommandException(
+                ExitCodes.StoreUnavailable,
+                $"{options.Metadata.Location} holds an earlier restore of snapshot {snapshot}. Only a restore with the same snapshot, release, "
+                    + "root key, tiers and mounted disks can continue it. Otherwise, restore to empty locations."
             );
         }
 
@@ -72,6 +92,7 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
                 );
             }
 
+            journal?.Start();
             storageFactory = await new StoragePairing(options, metadata, environment).OpenAsync(
                 DiskAccess.Serve,
                 cancellationToken
@@ -90,7 +111,10 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
                 await BeginBootAsync(metadata, highestBoot, cancellationToken),
                 cancellationToken
             );
-            return new MarkedRestoreTarget(metadata, await storageFactory.OpenAsync(cancellationToken), mark);
+            return new MarkedRestoreTarget(metadata, await storageFactory.OpenAsync(cancellationToken), mark)
+            {
+                Journal = journal,
+            };
         }
         catch
         {
@@ -113,13 +137,15 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
             throw new CommandException(
                 ExitCodes.StoreUnavailable,
                 $"The restore to {name} is incomplete. "
-                    + "If it is no longer running, remove the partial metadata and object data, then run bleepstore restore again."
+                    + "If it is no longer running, run bleepstore restore again. It continues on SQLite with local disks. "
+                    + "Otherwise, first remove the partial metadata and object data."
             );
         }
     }
 
     /// <inheritdoc/>
-    public override async Task FinishAsync() =>
+    public override async Task FinishAsync()
+    {
         await Metadata.ExecuteAsync(
             new MarkBootSwept
             {
@@ -129,6 +155,70 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
             },
             CancellationToken.None
         );
+        Journal?.Delete();
+    }
+
+    /// <summary>Reopens the pool of an interrupted restore. Returns null unless that restore was the last writer of every disk.</summary>
+    [SuppressMessage("Reliability", "CA2000", Justification = "Owned by the restore target, or disposed at the end.")]
+    private static async Task<RestoreTarget?> ResumeAsync(
+        BleepStoreOptions options,
+        HostEnvironmentValues environment,
+        RestoreJournal journal,
+        CancellationToken cancellationToken
+    )
+    {
+        var metadata = await MetadataStoreFactory.OpenAsync(
+            options.Metadata,
+            environment,
+            isReadOnly: false,
+            cancellationToken
+        );
+        PoolStorageFactory? pool = null;
+        RestoreTarget? target = null;
+        try
+        {
+            if (await metadata.ListBootsAsync(RestoreMarkerNode, cancellationToken) is not [{ Swept: false } mark])
+            {
+                return null;
+            }
+
+            foreach (var directory in ListDirectories(options))
+            {
+                if (!await HasWrittenAsync(metadata, directory, cancellationToken))
+                {
+                    return null;
+                }
+            }
+
+            // StoragePairing would reject the rows that still name the original's backend.
+            var request = new PoolStorageFactory.Request(options, metadata, DiskAccess.Serve, environment);
+            pool = await PoolStorageFactory.TryAcquireAsync(request, cancellationToken);
+            if (pool is not { Disks.Unusable.IsEmpty: true })
+            {
+                throw new IOException("The interrupted restore can continue only if all of its disks are usable.");
+            }
+
+            journal.Resume();
+            var boot = await BeginBootAsync(metadata, pool.HighestBoot, cancellationToken);
+            await pool.ClaimAsync(metadata.StoreId, boot, cancellationToken);
+            target = new MarkedRestoreTarget(metadata, await pool.OpenAsync(cancellationToken), mark.Boot)
+            {
+                Journal = journal,
+            };
+            return target;
+        }
+        finally
+        {
+            if (target is null)
+            {
+                await (pool?.DisposeAsync() ?? ValueTask.CompletedTask);
+                await metadata.DisposeAsync();
+            }
+        }
+    }
+
+    private static string[] ListDirectories(BleepStoreOptions options) =>
+        options.Storage.Disks.IsEmpty ? [.. new DiskLocations(options).All] : [.. options.Storage.Disks];
 
     private static async Task RequireEmptyStorageAsync(
         BleepStoreOptions options,
@@ -138,9 +228,7 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
     {
         if (options.Storage.Backend == StorageBackend.Local)
         {
-            foreach (
-                var directory in options.Storage.Disks.IsEmpty ? new DiskLocations(options).All : options.Storage.Disks
-            )
+            foreach (var directory in ListDirectories(options))
             {
                 LocalRestoreTarget.RequireEmpty(directory);
             }

@@ -2,12 +2,14 @@ using System.Security.Cryptography;
 using BleepStore.Cluster.Coordination;
 using BleepStore.Common;
 using BleepStore.Configuration;
-using BleepStore.Configuration.Sections;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Storage;
+using BleepStore.Storage.FileSystem;
+using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool.Status;
+using BleepStore.Transfer.Backups;
 
 namespace BleepStore.Provisioning.Store.Restore;
 
@@ -24,16 +26,21 @@ internal abstract class RestoreTarget(IMetadataStore metadata, IObjectStorage st
 
     public IObjectStorage Storage => storage;
 
+    /// <summary>Null for an engine or backend on which an interrupted restore cannot continue.</summary>
+    public RestoreJournal? Journal { get; protected init; }
+
     /// <summary>Opens the configured metadata and storage locations and reserves them for the restore.</summary>
     /// <param name="environment">Provides cloud credentials.</param>
     /// <param name="storeId">The ID of the backed-up store.</param>
     /// <param name="highestBoot">The highest known boot number of the backed-up store.</param>
+    /// <param name="plan">Identifies what is restored.</param>
     /// <exception cref="CommandException">The target is not empty or not writable.</exception>
     public static async Task<RestoreTarget> OpenAsync(
         BleepStoreOptions options,
         HostEnvironmentValues environment,
         string storeId,
         uint highestBoot,
+        RestorePlan plan,
         CancellationToken cancellationToken
     )
     {
@@ -56,11 +63,17 @@ internal abstract class RestoreTarget(IMetadataStore metadata, IObjectStorage st
         options = options.AsStandalone();
         try
         {
-            return
-                options is { Metadata.Engine: MetadataEngine.Sqlite, Storage.Backend: StorageBackend.Local }
-                && !new DiskLocations(options).NeedsPool
-                ? await LocalRestoreTarget.AcquireAsync(options, storeId, highestBoot, cancellationToken)
-                : await MarkedRestoreTarget.AcquireAsync(options, environment, storeId, highestBoot, cancellationToken);
+            var journal = plan.CreateJournal(options);
+            return journal is not null && !new DiskLocations(options).NeedsPool
+                ? await LocalRestoreTarget.AcquireAsync(options, storeId, highestBoot, journal, cancellationToken)
+                : await MarkedRestoreTarget.AcquireAsync(
+                    options,
+                    environment,
+                    storeId,
+                    highestBoot,
+                    journal,
+                    cancellationToken
+                );
         }
         catch (Exception e)
             when (e
@@ -86,8 +99,22 @@ internal abstract class RestoreTarget(IMetadataStore metadata, IObjectStorage st
     }
 
     /// <summary>
+    /// Returns true if the restore that created a database was the last writer of a storage directory. The original store has the same ID,
+    /// so the boot numbers must match too: each restore advances the number by a random amount, and writes it to both places.
+    /// </summary>
+    protected static async Task<bool> HasWrittenAsync(
+        IMetadataStore metadata,
+        string directory,
+        CancellationToken cancellationToken
+    ) =>
+        StorageRoot.IsThere(directory)
+        && StorageRoot.ReadIdentity(new PhysicalFileSystem(), directory) is { } root
+        && metadata.StoreId == root.StoreId
+        && (await metadata.ListBootsAsync(node: 0, cancellationToken)).Any(boot => boot.Boot == root.HighestBoot);
+
+    /// <summary>
     /// Records a boot (a server start) with a new, randomized number. Blob IDs contain a boot number, but restored blobs keep their
-    /// original IDs and do not use the new number.
+    /// original IDs and do not use the new number. A restore that continues takes the next number.
     /// </summary>
     protected static async Task<uint> BeginBootAsync(
         IMetadataStore metadata,
@@ -95,7 +122,10 @@ internal abstract class RestoreTarget(IMetadataStore metadata, IObjectStorage st
         CancellationToken cancellationToken
     )
     {
-        var advancedBoot = highestBoot + (uint)RandomNumberGenerator.GetInt32(MinBootIncrement, MaxBootIncrement);
+        var isFirst = (await metadata.ListBootsAsync(node: 0, cancellationToken)).IsEmpty;
+        var advancedBoot = isFirst
+            ? highestBoot + (uint)RandomNumberGenerator.GetInt32(MinBootIncrement, MaxBootIncrement)
+            : 0;
         var now = TimeProvider.System.GetUtcNow();
         var boot = await metadata.ExecuteAsync(
             new StartBoot

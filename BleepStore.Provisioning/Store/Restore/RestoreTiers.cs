@@ -14,10 +14,12 @@ internal static class RestoreTiers
 {
     /// <summary>Finds the empty tiers that have data in the snapshot. Writes nothing.</summary>
     /// <param name="tierBytes">The snapshot's bytes by tier.</param>
+    /// <param name="chosen">The tiers that an interrupted run of this restore has chosen, or null.</param>
     /// <param name="warn">Receives a message for each tier whose data goes to primary storage instead.</param>
     public static async Task<OfflineTiers> OpenAsync(
         IMetadataStore metadata,
         IReadOnlyDictionary<string, long> tierBytes,
+        IReadOnlyList<string>? chosen,
         BleepStoreOptions options,
         HostEnvironmentValues environment,
         Action<string> warn,
@@ -28,14 +30,13 @@ internal static class RestoreTiers
         foreach (var (name, bytes) in tierBytes)
         {
             var tier = options.Tiers.FirstOrDefault(each => each.Definition.Name == name);
-            if (
-                (
-                    tier is null
-                        ? "It is not in storage.tiers."
-                        : await FindObstacleAsync(tier, environment, cancellationToken)
-                ) is
-                { } obstacle
-            )
+            var obstacle = tier switch
+            {
+                null => "It is not in storage.tiers.",
+                _ when chosen is null => await FindObstacleAsync(tier, environment, cancellationToken),
+                _ => chosen.Contains(name) ? null : "It was not usable when the restore began.",
+            };
+            if (obstacle is not null)
             {
                 warn(
                     $"The {ByteSizes.Describe(bytes)} of tier {name} are restored to primary storage as STANDARD. {obstacle} "

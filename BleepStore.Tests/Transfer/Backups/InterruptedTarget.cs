@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using BleepStore.Transfer.Backups.Targets;
+using BleepStore.Transfer.Remote;
 
 namespace BleepStore.Tests.Transfer.Backups;
 
@@ -10,6 +11,8 @@ internal sealed class InterruptedTarget : IBackupTarget
     private int _writesLeft = int.MaxValue;
 
     public string Name => "memory";
+
+    public TransferLine Line { get; } = new(TransferLimits.Command, TimeProvider.System);
 
     public IReadOnlyDictionary<string, byte[]> Files => _files;
 

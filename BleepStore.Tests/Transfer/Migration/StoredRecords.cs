@@ -144,6 +144,7 @@ internal static class StoredRecords
         new("restored", OnSameStorage, "A restore sets its own.", "CloneGuard name"),
         new("expiration_hold", OnSameStorage, "A restore sets its own.", "ExpirationHold Property"),
         new("partial-restore", All, ""),
+        new("restored_rows", StoreMoves.None, "It exists only during a restore.", "RestoreCommands PositionProperty"),
         new("origin", StoreMoves.None, "Each copy records its own.", "CopyOrigin Property"),
         new("place", StoreMoves.None, "It describes the directory of the home.", "StoreHome PlaceProperty"),
         new("home", StoreMoves.None, "It names the database's own location, which the first start records."),

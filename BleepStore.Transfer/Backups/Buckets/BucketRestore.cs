@@ -60,6 +60,7 @@ internal sealed class BucketRestore(
     )
     {
         progress.Begin("metadata");
+        TargetProgress.Attach(target, progress);
         var repository = new BackupRepository(target);
         var manifests = new ManifestSalvage(repository, settings.AllowsPartial);
         var name = await manifests.FindRunAsync(settings.Snapshot, cancellationToken)
@@ -107,7 +108,7 @@ internal sealed class BucketRestore(
         );
         var context = new Context(source, catalog, destination, settings, report, progress);
 
-        progress.Begin("objects");
+        progress.Begin(TargetProgress.DataPhase);
         await foreach (var batch in source.ReadAsync(settings.Prefix, OnGap, cancellationToken))
         {
             // Each object being restored buffers up to 16 MiB, so fewer large objects are restored at a time.

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using BleepStore.Common;
 using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
+using BleepStore.Transfer.Remote;
 
 namespace BleepStore.Transfer.Backups.Targets;
 
@@ -26,6 +27,8 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
 
     public string Name => _root;
 
+    public TransferLine Line { get; } = new(TransferLimits.Command, TimeProvider.System);
+
     public ValueTask RemoveUnfinishedAsync(Func<string, bool> isOwn, CancellationToken cancellationToken) =>
         Guard("cleaned up", _root, () =>
         {
@@ -46,12 +49,13 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
             return ValueTask.CompletedTask;
         });
 
-    public ValueTask WriteAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
+    public async ValueTask WriteAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         var path = PathOf(name);
         var temporary = path + TemporarySuffix;
-        return Guard("written", path, () =>
+        await Line.MeterAsync(content.Length, cancellationToken);
+        await Guard("written", path, () =>
         {
             var directory = Path.GetDirectoryName(path)!;
             _files.CreateDirectory(directory);
@@ -79,13 +83,20 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
         });
     }
 
-    public ValueTask<int?> ReadAsync(string name, long offset, Memory<byte> buffer, CancellationToken cancellationToken)
+    public async ValueTask<int?> ReadAsync(
+        string name,
+        long offset,
+        Memory<byte> buffer,
+        CancellationToken cancellationToken
+    )
     {
         cancellationToken.ThrowIfCancellationRequested();
         var path = PathOf(name);
         try
         {
-            return ValueTask.FromResult(Read());
+            var count = Read();
+            await Line.MeterAsync(count ?? 0, cancellationToken);
+            return count;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -1,3 +1,5 @@
+using BleepStore.Transfer.Remote;
+
 namespace BleepStore.Transfer.Backups.Targets;
 
 /// <summary>
@@ -8,6 +10,12 @@ internal interface IBackupTarget : IAsyncDisposable
 {
     /// <summary>The display name: a path or <c>s3://bucket/prefix</c>.</summary>
     string Name { get; }
+
+    /// <summary>Limits and reports the target's traffic.</summary>
+    TransferLine Line { get; }
+
+    /// <summary>Sets a check that must pass before a write or deletion follows a failed request, or none for null.</summary>
+    void GuardChanges(Func<CancellationToken, Task>? check) { }
 
     /// <summary>Returns the bucket and key of a file in an S3 target, or null for other targets.</summary>
     (string Bucket, string Key)? ObjectOf(string name) => null;

@@ -100,6 +100,8 @@ internal sealed record S3Access(string? EndpointUrl, string? Region, AWSCredenti
             Timeout = timeout,
             HttpClientFactory = new S3HttpClientFactory(timeout),
             MaxErrorRetry = retries,
+            // The SDK would resend a request after a reset, without the checks that its caller makes before a retry.
+            MaxStaleConnectionRetries = retries,
             // Many S3-compatible servers do not support the newer checksums.
             RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
             ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,

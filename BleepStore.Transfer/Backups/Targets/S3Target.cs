@@ -1,30 +1,27 @@
 using System.Net;
 using System.Runtime.CompilerServices;
-using System.Security.Cryptography;
-using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Storage;
+using BleepStore.Common;
+using BleepStore.Transfer.Remote;
 
 namespace BleepStore.Transfer.Backups.Targets;
 
-/// <summary>A backup target in a bucket or prefix of any S3 server. Each file is written with one atomic PUT.</summary>
+/// <summary>A backup target in a bucket or prefix of any S3 server. Each file appears atomically.</summary>
 internal sealed class S3Target : IBackupTarget
 {
     public const string Scheme = "s3://";
 
-    private const int Retries = 5;
-
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
-
     private readonly AmazonS3Client _client;
+    private readonly S3Requests _requests;
+    private readonly S3Uploads _uploads;
     private readonly string _bucket;
     private readonly string _prefix;
 
     /// <summary>Creates the client without sending a request.</summary>
     /// <param name="url"><c>s3://bucket/prefix</c>.</param>
     /// <exception cref="BackupTargetException">The URL has no bucket, or there are no credentials.</exception>
-    public S3Target(string url, S3Access access)
+    public S3Target(string url, S3Access access, TransferLine? line = null)
     {
         var path = url[Scheme.Length..].TrimEnd('/');
         var slash = path.IndexOf('/', StringComparison.Ordinal);
@@ -35,60 +32,45 @@ internal sealed class S3Target : IBackupTarget
         }
 
         Name = url.TrimEnd('/');
-        _client = access.Connect(Timeout, Retries);
+        Line = line ?? new TransferLine(TransferLimits.Command, TimeProvider.System);
+        _client = access.Connect(Timeout.InfiniteTimeSpan, retries: 0);
+        _requests = new S3Requests(Line);
+        _uploads = new S3Uploads(_client, _bucket, _requests);
     }
 
     public string Name { get; }
 
+    public TransferLine Line { get; }
+
     public (string Bucket, string Key)? ObjectOf(string name) => (_bucket, _prefix + name);
 
-    public async ValueTask WriteAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken) =>
-        await GuardAsync("written", name, async () =>
+    public void GuardChanges(Func<CancellationToken, Task>? check) => _requests.Check = check;
+
+    public async ValueTask WriteAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
+    {
+        await GuardAsync("written", name, UploadAsync, cancellationToken);
+
+        async Task<bool> UploadAsync()
         {
-            using var body = new ReadOnlyContent(content);
-            var request = new PutObjectRequest
-            {
-                BucketName = _bucket,
-                Key = _prefix + name,
-                InputStream = body,
-                AutoCloseStream = false,
-                UseChunkEncoding = false,
-#pragma warning disable CA5351 // Content-MD5 is the only checksum that every S3 server supports.
-                MD5Digest = Convert.ToBase64String(MD5.HashData(content.Span)),
-#pragma warning restore CA5351
-            };
-            return await _client.PutObjectAsync(request, cancellationToken);
-        });
+            await _uploads.WriteAsync(_prefix + name, content, cancellationToken);
+            return true;
+        }
+    }
 
     public async ValueTask<int?> ReadAsync(
         string name,
         long offset,
         Memory<byte> buffer,
         CancellationToken cancellationToken
-    ) => buffer.IsEmpty ? 0 : await GuardAsync<int?>("read", name, async () =>
-            {
-                try
-                {
-                    using var response = await _client.GetObjectAsync(
-                        new GetObjectRequest
-                        {
-                            BucketName = _bucket,
-                            Key = _prefix + name,
-                            ByteRange = new ByteRange(offset, offset + buffer.Length - 1),
-                        },
-                        cancellationToken
-                    );
-                    return await FillAsync(response.ResponseStream, buffer, cancellationToken);
-                }
-                catch (AmazonS3Exception e) when (e.ErrorCode == "NoSuchKey")
-                {
-                    return null;
-                }
-                catch (AmazonS3Exception e) when (e.StatusCode == HttpStatusCode.RequestedRangeNotSatisfiable)
-                {
-                    return 0;
-                }
-            });
+    ) =>
+        buffer.IsEmpty
+            ? 0
+            : await GuardAsync(
+                "read",
+                name,
+                () => DownloadAsync(name, offset, buffer, cancellationToken),
+                cancellationToken
+            );
 
     public async IAsyncEnumerable<BackupFile> ListAsync(
         string folder,
@@ -104,7 +86,12 @@ internal sealed class S3Target : IBackupTarget
                 Prefix = $"{_prefix}{folder}/",
                 ContinuationToken = next,
             };
-            var page = await GuardAsync("listed", folder, () => _client.ListObjectsV2Async(request, cancellationToken));
+            var page = await GuardAsync(
+                "listed",
+                folder,
+                () => _requests.ReadAsync(token => _client.ListObjectsV2Async(request, token), cancellationToken),
+                cancellationToken
+            );
             foreach (var item in page.S3Objects ?? [])
             {
                 yield return new BackupFile(item.Key[_prefix.Length..], item.Size ?? 0, item.ETag ?? "");
@@ -115,36 +102,75 @@ internal sealed class S3Target : IBackupTarget
     }
 
     public async ValueTask DeleteAsync(string name, CancellationToken cancellationToken) =>
-        await GuardAsync("deleted", name, () => _client.DeleteObjectAsync(_bucket, _prefix + name, cancellationToken));
+        await GuardAsync(
+            "deleted",
+            name,
+            () =>
+                _requests.ChangeAsync(
+                    token => _client.DeleteObjectAsync(_bucket, _prefix + name, token),
+                    cancellationToken
+                ),
+            cancellationToken
+        );
 
     public ValueTask DisposeAsync()
     {
+        _uploads.Dispose();
         _client.Dispose();
         return ValueTask.CompletedTask;
     }
 
-    // The client's timeout ends with the response headers.
-    private static async Task<int> FillAsync(Stream body, Memory<byte> buffer, CancellationToken cancellationToken)
+    private async Task<int?> DownloadAsync(
+        string name,
+        long offset,
+        Memory<byte> buffer,
+        CancellationToken cancellationToken
+    )
     {
-        using var stall = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        try
+        if (await _requests.ReadAsync(FindAsync, cancellationToken) is not { } first)
         {
-            var filled = 0;
-            for (var count = 1; count > 0 && filled < buffer.Length; filled += count)
-            {
-                stall.CancelAfter(Timeout);
-                count = await body.ReadAsync(buffer[filled..], stall.Token);
-            }
-
-            return filled;
+            return null;
         }
-        catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
+
+        await using var content = new ResumableDownload(Line, first, OpenAsync);
+        return await content.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancellationToken);
+
+        async Task<DownloadBody?> FindAsync(CancellationToken token)
         {
-            throw new TimeoutException("The download stalled.", e);
+            try
+            {
+                return await OpenAsync(position: 0, token);
+            }
+            catch (AmazonS3Exception e) when (e.ErrorCode == "NoSuchKey")
+            {
+                return null;
+            }
+            catch (AmazonS3Exception e) when (e.StatusCode == HttpStatusCode.RequestedRangeNotSatisfiable)
+            {
+                return new DownloadBody(Stream.Null, Start: 0, Version: null);
+            }
+        }
+
+        async Task<DownloadBody> OpenAsync(long position, CancellationToken token)
+        {
+            var request = new GetObjectRequest
+            {
+                BucketName = _bucket,
+                Key = _prefix + name,
+                ByteRange = new ByteRange(offset + position, offset + buffer.Length - 1),
+            };
+            var response = await _client.GetObjectAsync(request, token);
+            var isRange = response.HttpStatusCode == HttpStatusCode.PartialContent || response.ContentRange is not null;
+            return new DownloadBody(response.ResponseStream, isRange ? position : -offset, response.ETag);
         }
     }
 
-    private async Task<T> GuardAsync<T>(string action, string name, Func<Task<T>> work)
+    private async Task<T> GuardAsync<T>(
+        string action,
+        string name,
+        Func<Task<T>> work,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
@@ -159,40 +185,13 @@ internal sealed class S3Target : IBackupTarget
             throw isFull ? BackupTargetException.Full(message, e) : new BackupTargetException(message, e);
         }
         catch (Exception e)
-            when (e
-                    is AmazonClientException
-                        or AmazonServiceException
-                        or HttpRequestException
-                        or IOException
-                        or TimeoutException
-                        or OperationCanceledException { InnerException: TimeoutException }
+            when (e is not BackupTargetException
+                && (e is TimeoutException || RemoteFailures.IsFailure(e, CancellationToken.None))
             )
         {
-            throw new BackupTargetException($"{Name}/{name} cannot be {action}: {(e.InnerException ?? e).Message}", e);
-        }
-    }
-
-    /// <summary>Exposes memory as a stream without copying it. It is seekable so that the SDK can retry.</summary>
-    private sealed class ReadOnlyContent(ReadOnlyMemory<byte> content) : ReadOnlyStream
-    {
-        private int _position;
-
-        public override bool CanSeek => true;
-
-        public override long Length => content.Length;
-
-        public override long Position
-        {
-            get => _position;
-            set => _position = (int)value;
-        }
-
-        public override int Read(Span<byte> buffer)
-        {
-            var count = Math.Min(buffer.Length, content.Length - _position);
-            content.Span.Slice(_position, count).CopyTo(buffer);
-            _position += count;
-            return count;
+            cancellationToken.ThrowIfCancellationRequested();
+            var reason = e is OperationCanceledException ? RemoteFailures.Describe(e) : (e.InnerException ?? e).Message;
+            throw new BackupTargetException($"{Name}/{name} cannot be {action}: {reason}", e);
         }
     }
 }

@@ -254,6 +254,13 @@ internal sealed class BleepStoreBucket(
             if (whole is null || started.Parts is not null)
             {
                 var parts = whole is null ? ranges : SourceRange.Split(job);
+
+                // An upload cannot drop parts, so one that began with small parts continues with them.
+                if (whole is not null && started.Parts?.Length > parts.Count)
+                {
+                    parts = SourceRange.Split(job.InSmallParts());
+                }
+
                 return await SendPartsAsync(
                     job,
                     message with

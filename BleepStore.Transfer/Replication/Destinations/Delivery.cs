@@ -21,19 +21,18 @@ internal sealed class Delivery
 {
     private const int MaxReasonLength = 500;
 
-    // The attempts for a request that carries a part, or that belongs to a comparison. Other requests leave waiting to the queue.
-    private const int PatientAttempts = 7;
-
-    private static readonly Backoff RetryDelays = new(
-        TimeSpan.FromMilliseconds(100),
-        TimeSpan.FromSeconds(5),
-        Jitter: 0.5
-    );
+    // For a request that carries a part, or that belongs to a comparison. Others get two attempts, and leave waiting to the queue.
+    private static readonly TransferLimits Limits = TransferLimits.Background with
+    {
+        Attempts = 7,
+        RetriesAtOnce = true,
+        Delays = TransferLimits.Background.Delays with { First = TimeSpan.FromMilliseconds(100) },
+    };
     private static readonly TimeSpan SeaweedRecheck = TimeSpan.FromSeconds(10);
 
-    private readonly CancellationTokenSource _stall;
+    private readonly StallTimer _stall;
 
-    private Delivery(CancellationTokenSource stall) => _stall = stall;
+    private Delivery(StallTimer stall) => _stall = stall;
 
     /// <summary>Set while a request is in flight that would do harm if it took effect after later ones.</summary>
     public bool IsOrderAtRisk { get; set; }
@@ -50,12 +49,11 @@ internal sealed class Delivery
         CancellationToken cancellationToken
     )
     {
-        using var stall = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var stall = new StallTimer(Limits.Stall, TimeProvider.System, cancellationToken);
         var delivery = new Delivery(stall);
         DeliveryResult result;
         try
         {
-            delivery.ExpectProgress();
             result = await attempt(delivery);
         }
         catch (Exception e) when (Classify(e) is { } failure)
@@ -67,6 +65,7 @@ internal sealed class Delivery
                     {
                         RecheckAfter = delivery.IsOrderAtRisk ? Shorten(recheckAfter, e) : null,
                         MayArriveLate = true,
+                        WasCutOff = e is HttpRequestException { InnerException: IOException },
                     }
                     : failure;
         }
@@ -113,32 +112,31 @@ internal sealed class Delivery
             or MetadataBusyException
             or MetadataFullException
             or StorageUnavailableException
-            or StorageFullException => new DeliveryResult(DeliveryOutcome.Outage, RemoteRetries.Describe(e)),
+            or StorageFullException => new DeliveryResult(DeliveryOutcome.Outage, RemoteFailures.Describe(e)),
             _ => null,
         };
 
     /// <summary>Sends a request that does no harm if it takes effect late or twice, and repeats it after a transient failure.</summary>
     /// <param name="hasData">True if the request carries object data.</param>
-    public async Task<T> RetryAsync<T>(Func<Task<T>> request, TimeProvider time, bool hasData = false)
+    public Task<T> RetryAsync<T>(Func<Task<T>> request, TimeProvider time, bool hasData = false)
     {
-        for (var attempt = 1; ; attempt++)
+        var attempts = 0;
+        return new TransferPolicy(Limits, time).RunAsync(AttemptAsync, ToFault, Token);
+
+        Task<T> AttemptAsync(TransferRetry _)
         {
-            try
-            {
-                ExpectProgress();
-                return await request();
-            }
-            catch (Exception e)
-                when (IsTransient(e) && attempt < (IsPatient || (hasData && !IsUnreachable(e)) ? PatientAttempts : 2))
-            {
-                // A single failure is common, so the first retry does not wait.
-                await Task.Delay(attempt == 1 ? TimeSpan.Zero : RetryDelays.DelayAfter(attempt - 1), time, Token);
-            }
+            attempts++;
+            ExpectProgress();
+            return request();
         }
 
-        bool IsTransient(Exception e) =>
-            !Token.IsCancellationRequested
-            && Classify(e)?.Outcome == DeliveryOutcome.Outage
+        TransferFault ToFault(Exception e) =>
+            IsTransient(e) && (attempts == 1 || IsPatient || (hasData && !IsUnreachable(e)))
+                ? TransferFault.Failed
+                : TransferFault.Permanent;
+
+        static bool IsTransient(Exception e) =>
+            Classify(e)?.Outcome == DeliveryOutcome.Outage
             && e is not (S3CallException { Code: "NoSuchUpload" } or S3Exception { Error.Code: "NoSuchUpload" });
 
         static bool IsUnreachable(Exception e) =>
@@ -150,10 +148,10 @@ internal sealed class Delivery
     }
 
     /// <summary>Restarts the stall timeout.</summary>
-    public void ExpectProgress() => _stall.CancelAfter(S3Endpoint.StallTimeout);
+    public void ExpectProgress() => _stall.Restart();
 
     /// <summary>Stops the stall timeout until <see cref="ExpectProgress"/> is called.</summary>
-    public void Pause() => _stall.CancelAfter(Timeout.InfiniteTimeSpan);
+    public void Pause() => _stall.Pause();
 
     private static DeliveryResult FromStatus(int status, string code, string reason) =>
         new(

@@ -1,5 +1,6 @@
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Transfer.Replication.Destinations;
 
@@ -77,6 +78,9 @@ internal sealed record ReplicaJob(BucketRecord Source, ObjectRecord Version, Cal
 
     /// <summary>The size of the largest chunk.</summary>
     public int ChunkBytes { get; init; } = int.MaxValue;
+
+    /// <summary>Returns the job for a line whose connections do not last for a large request.</summary>
+    public ReplicaJob InSmallParts() => this with { MaxRequestBytes = S3Limits.MinPartBytes };
 }
 
 /// <summary>The result of one attempt.</summary>
@@ -115,6 +119,9 @@ internal sealed record DeliveryResult(DeliveryOutcome Outcome, string? Reason = 
 
     /// <summary>True if a request had an unknown outcome, even if it is harmless while the source has the version.</summary>
     public bool MayArriveLate { get; init; }
+
+    /// <summary>True if the connection broke during a request.</summary>
+    public bool WasCutOff { get; init; }
 
     /// <summary>For <see cref="DeliveryOutcome.Done"/>, why the version could not be made current. The status then counts its key.</summary>
     public string? Difference { get; init; }

@@ -332,7 +332,7 @@ internal sealed class PlainS3Client(S3Endpoint endpoint, string bucket, RemoteTa
         // The length in a HEAD response is the object's, which can exceed the limit on a document.
         return (
             new RemoteHeaders(response),
-            call.Method == HttpMethod.Head ? "" : await S3Endpoint.ReadTextAsync(response, delivery.Token)
+            call.Method == HttpMethod.Head ? "" : await endpoint.ReadTextAsync(response, delivery.Token)
         );
     }
 
@@ -353,7 +353,7 @@ internal sealed class PlainS3Client(S3Endpoint endpoint, string bucket, RemoteTa
         };
         using var response = await endpoint.SendAsync(call, delivery.Token);
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        await using var body = await response.Content.ReadAsStreamAsync(delivery.Token);
+        await using var body = await ResumableDownload.OpenAsync(endpoint, call, response, delivery.Token);
         var buffer = new byte[Math.Min(range.Length + 1, 64 << 10)];
         while (await body.ReadAsync(buffer, delivery.Token) is var count and > 0)
         {

@@ -15,13 +15,11 @@ internal sealed class RemoteServer : IDisposable
 {
     private const int MaxCachedBuckets = 1000;
 
-    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
-
-    // A new connection resolves the host name again, so a failover by DNS takes effect.
-    private static readonly TimeSpan ConnectionLifetime = TimeSpan.FromMinutes(5);
+    // The queue waits out outages, so a listing or download retries only briefly.
+    private static readonly TransferLimits Limits = TransferLimits.Background with { Outage = TimeSpan.FromSeconds(5) };
 
     private readonly ConcurrentDictionary<string, IReplicaBucket> _buckets = new(StringComparer.Ordinal);
-    private readonly SocketsHttpHandler _handler;
+    private readonly TransferHandler _handler;
     private readonly S3Endpoint _endpoint;
     private readonly SourceVersions _sources;
     private readonly OpenUploads _uploads;
@@ -41,18 +39,12 @@ internal sealed class RemoteServer : IDisposable
         _sources = sources;
         _uploads = uploads;
         _time = time;
-        _handler = new SocketsHttpHandler
+        var trust = target.CaCertificate is null ? null : new X509ChainPolicy().TrustOnly(target.ReadCaCertificates());
+        _handler = new TransferHandler(TimeProvider.System, pool =>
         {
-            AllowAutoRedirect = false,
-            UseCookies = false,
-            ConnectTimeout = ConnectTimeout,
-            PooledConnectionLifetime = ConnectionLifetime,
-            RequestHeaderEncodingSelector = (_, _) => Encoding.UTF8,
-        };
-        if (target.CaCertificate is not null)
-        {
-            _handler.SslOptions.CertificateChainPolicy = new X509ChainPolicy().TrustOnly(target.ReadCaCertificates());
-        }
+            pool.RequestHeaderEncodingSelector = (_, _) => Encoding.UTF8;
+            pool.SslOptions.CertificateChainPolicy = trust;
+        });
 
         var url = new Uri(target.Url);
         _endpoint = new S3Endpoint(
@@ -65,6 +57,7 @@ internal sealed class RemoteServer : IDisposable
         )
         {
             UserAgent = "bleepstore-replication",
+            Line = new TransferLine(Limits, time),
         };
     }
 
@@ -114,7 +107,7 @@ internal sealed class RemoteServer : IDisposable
         );
         using var response = await _endpoint.SendAsync(call, cancellationToken);
         var headers = new RemoteHeaders(response);
-        var text = await S3Endpoint.ReadTextAsync(response, cancellationToken);
+        var text = await _endpoint.ReadTextAsync(response, cancellationToken);
         if (text.StartsWith('{'))
         {
             return
