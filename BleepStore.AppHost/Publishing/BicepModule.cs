@@ -29,10 +29,22 @@ internal sealed class BicepModule : Resource
         return this;
     }
 
+    // azd writes the manifest to TEMP and needs a relative path, but on Windows none leads to another drive.
+    private string PlaceNear(string manifest)
+    {
+        var directory = Path.GetDirectoryName(Path.GetFullPath(manifest))!;
+        if (_path.StartsWith(directory + Path.DirectorySeparatorChar, StringComparison.OrdinalIgnoreCase))
+            return _path;
+
+        var copy = Path.Join(directory, Name + ".module.bicep");
+        File.Copy(_path, copy, overwrite: true);
+        return copy;
+    }
+
     private void Write(ManifestPublishingContext context)
     {
         context.Writer.WriteString("type", "azure.bicep.v0");
-        context.Writer.WriteString("path", context.GetManifestRelativePath(_path));
+        context.Writer.WriteString("path", context.GetManifestRelativePath(PlaceNear(context.ManifestPath)));
         context.Writer.WriteStartObject("params");
         foreach (var (name, value) in Parameters)
             context.Writer.WriteString(name, value);

@@ -18,6 +18,13 @@ param rootKey string
 @description('Set to false before the first deployment if the region has no availability zones.')
 param zoneRedundant bool = true
 
+@description('The size of a new PostgreSQL server. Several large regions, such as East US 2 and West US 2, have no v5 sizes.')
+param postgresSku string = 'Standard_D2ds_v4'
+
+@description('The standby of a new PostgreSQL server. Several large regions, such as East US and West Europe, reject ZoneRedundant.')
+@allowed(['ZoneRedundant', 'SameZone', 'Disabled'])
+param postgresHighAvailability string = 'SameZone'
+
 var suffix = uniqueString(resourceGroup().id)
 var retentionDays = 14
 var roles = {
@@ -72,16 +79,18 @@ resource dns 'Microsoft.Network/privateDnsZones@2024-06-01' = {
 }
 
 // The database is created in database-access.bicep, after the administrator.
+// An existing server keeps its size and its standby, whatever the parameters are.
+@onlyIfNotExists()
 resource postgres 'Microsoft.DBforPostgreSQL/flexibleServers@2024-08-01' = {
   name: 'pg-${suffix}'
   location: location
-  sku: { name: 'Standard_D2ds_v5', tier: 'GeneralPurpose' }
+  sku: { name: postgresSku, tier: 'GeneralPurpose' }
   properties: {
     version: '16'
     authConfig: { activeDirectoryAuth: 'Enabled', passwordAuth: 'Disabled', tenantId: tenant().tenantId }
     storage: { storageSizeGB: 64, autoGrow: 'Enabled' }
     backup: { backupRetentionDays: retentionDays }
-    highAvailability: { mode: zoneRedundant ? 'ZoneRedundant' : 'Disabled' }
+    highAvailability: { mode: postgresHighAvailability }
     network: { delegatedSubnetResourceId: network::database.id, privateDnsZoneArmResourceId: dns.id, publicNetworkAccess: 'Disabled' }
   }
   dependsOn: [dns::link]

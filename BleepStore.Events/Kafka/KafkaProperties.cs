@@ -31,7 +31,7 @@ internal static class KafkaProperties
 
             // Kafka supports idempotence only with acks=all.
             EnableIdempotence = KafkaKind.WaitsForAllReplicas(settings),
-            CompressionType = CompressionType.Lz4,
+            CompressionType = IsEventHubs(settings) ? CompressionType.None : CompressionType.Lz4,
             MessageMaxBytes = MaxMessageBytes,
             MessageTimeoutMs = timeoutMs,
             RequestTimeoutMs = timeoutMs,
@@ -122,6 +122,11 @@ internal static class KafkaProperties
             return new("properties", $"must be valid librdkafka properties. {e.Message}");
         }
     }
+
+    // Azure Event Hubs rejects LZ4. Its host names differ between Azure's clouds only after "servicebus".
+    private static bool IsEventHubs(SinkSettings settings) =>
+        settings.Get("brokers").Contains(".servicebus.", StringComparison.OrdinalIgnoreCase)
+        || settings["username"] == "$ConnectionString";
 
     private static bool IsEncrypted(string protocol) => protocol.EndsWith("ssl", StringComparison.OrdinalIgnoreCase);
 

@@ -33,6 +33,7 @@ internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
     private readonly FirestoreClient _client;
     private readonly Func<CancellationToken, ValueTask<string>>? _tokens;
     private readonly string _database;
+    private readonly string _routing;
     private readonly string _collection;
     private readonly RowVersionCache _versions;
     private volatile RowLayout? _layout;
@@ -41,6 +42,8 @@ internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
     public FirestoreRowStore(FirestoreOptions options)
     {
         _database = $"projects/{options.Project}/databases/{options.Database}";
+        _routing =
+            $"project_id={Uri.EscapeDataString(options.Project)}&database_id={Uri.EscapeDataString(options.Database)}";
         _collection = options.Collection;
         _tokens = options.TokenProvider;
         _channel = GrpcChannel.ForAddress(
@@ -438,6 +441,7 @@ internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
         return new Grpc.Core.Metadata
         {
             { "google-cloud-resource-prefix", _database },
+            { "x-goog-request-params", _routing },
             { "authorization", $"Bearer {token}" },
         };
     }

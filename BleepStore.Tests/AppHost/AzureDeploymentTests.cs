@@ -65,6 +65,29 @@ public sealed class AzureDeploymentTests : IDisposable
         File.Exists(_directory.Join((string)server["build"]!["dockerfile"]!)).ShouldBeTrue();
     }
 
+    [Fact]
+    [Part(Parts.Processes)]
+    public async Task A_manifest_outside_the_repository_has_its_templates_beside_it()
+    {
+        var path = _directory.Join("manifest.json");
+        using var run = AppHostRun.Start("--publisher", "manifest", "--output-path", path);
+        await run.ExitedAsync();
+        run.ExitCode.ShouldBe(0, run.Log.ToString());
+
+        var resources = JsonNode.Parse(await File.ReadAllTextAsync(path, TestContext.Current.CancellationToken))![
+            "resources"
+        ]!;
+        JsonNode?[] modules =
+        [
+            resources["platform"],
+            resources["database-access"],
+            resources["bleepstore"]!["deployment"],
+        ];
+        modules
+            .Select(module => (string?)module!["path"])
+            .ShouldBe(Directory.GetFiles(_directory.Path, "*.bicep").Select(Path.GetFileName), ignoreOrder: true);
+    }
+
     public void Dispose() => _directory.Dispose();
 
     private string Select(params string[] arguments) =>

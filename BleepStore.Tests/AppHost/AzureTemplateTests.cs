@@ -49,6 +49,15 @@ public sealed class AzureTemplateTests
     }
 
     [Fact]
+    public async Task A_new_database_has_a_standby_and_an_existing_one_is_not_changed()
+    {
+        var template = await Platform;
+        ((string?)template["parameters"]!["postgresSku"]!["defaultValue"]).ShouldEndWith("_v4");
+        ((string?)template["parameters"]!["postgresHighAvailability"]!["defaultValue"]).ShouldBe("SameZone");
+        template["resources"]!["postgres"]!["@options"]!["onlyIfNotExists"].ShouldNotBeNull();
+    }
+
+    [Fact]
     public async Task The_database_is_created_only_after_its_administrator()
     {
         (await Platform).ToJsonString().ShouldNotContain("flexibleServers/databases");
