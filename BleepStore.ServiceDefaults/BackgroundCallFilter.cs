@@ -11,7 +11,9 @@ internal sealed class BackgroundCallFilter : BaseProcessor<Activity>
 {
     public override void OnStart(Activity data)
     {
-        if (data.ParentSpanId == default && (data.Kind == ActivityKind.Client || data.Source.Name == "Grpc.Net.Client"))
+        // The always_on sampler, which Aspire selects, also records the children of a dropped span.
+        var isBackground = data.ParentSpanId == default || data.Parent is { Recorded: false };
+        if (isBackground && (data.Kind == ActivityKind.Client || data.Source.Name == "Grpc.Net.Client"))
         {
             data.ActivityTraceFlags &= ~ActivityTraceFlags.Recorded;
             data.IsAllDataRequested = false;

@@ -72,7 +72,9 @@ internal static class Telemetry
         {
             telemetry.WithLogging(
                 logging =>
-                    logging.AddOtlpExporter(exporter => ApplySignalSettings(exporter, OtlpSignal.Logs, configuration)),
+                    logging
+                        .AddProcessor<RequestLogSummary>()
+                        .AddOtlpExporter(exporter => ApplySignalSettings(exporter, OtlpSignal.Logs, configuration)),
                 options =>
                 {
                     options.IncludeScopes = true;

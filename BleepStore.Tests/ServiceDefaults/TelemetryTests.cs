@@ -2,7 +2,9 @@ using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using System.Net;
+using BleepStore.Admin.Observability;
 using BleepStore.ServiceDefaults;
+using BleepStore.Tests.Admin.Observability;
 using BleepStore.Tests.Support.Http;
 using BleepStore.Tests.Support.Servers;
 using Microsoft.AspNetCore.Builder;
@@ -100,6 +102,20 @@ public sealed class TelemetryTests
         receiver["metrics"].ShouldContain("dotnet.gc.collections");
         receiver["logs"].ShouldContain("a line of telemetry");
         receiver["logs"].ShouldContain("Category.Of.Test");
+    }
+
+    [Fact]
+    public async Task An_exported_request_log_starts_with_the_operation_status_and_key()
+    {
+        await using var receiver = await OtlpReceiver.StartAsync();
+        await using var application = Application(receiver.Url);
+        await application.StartAsync(TestContext.Current.CancellationToken);
+        var log = new AccessLog(application.Services.GetRequiredService<ILoggerFactory>());
+
+        log.Completed(Summaries.Of(status: 403, error: "AccessDenied"));
+        await application.StopAsync(TestContext.Current.CancellationToken);
+
+        receiver["logs"].ShouldContain("PutObject 403 bucket/key AccessDenied | request_id=");
     }
 
     [Fact]
