@@ -1,3 +1,4 @@
+using BleepStore.S3.Pipeline.Live;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace BleepStore.WebConsole;
@@ -24,6 +25,11 @@ internal sealed class ConsoleS3Endpoint(ConsoleSettings console, ConsoleAddresse
         if (!isForThisEndpoint || !(IsSigned(context.Request) || IsSignIn(request)))
         {
             return false;
+        }
+
+        if (context.Request.Headers.Authorization.Count > 0)
+        {
+            context.Features.Set(ConsoleRequestFeature.Instance);
         }
 
         request.RawTarget = request.RawTarget[Prefix.Length..];

@@ -8,6 +8,23 @@ namespace BleepStore.Tests.WebConsole;
 public sealed class ActivityPageTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     [Fact]
+    public async Task Only_other_clients_requests_for_an_absent_setting_are_errors()
+    {
+        await OpenBucketAsync();
+        await Page.GetByText("Drop files here").WaitForAsync();
+        await Should.ThrowAsync<Amazon.S3.AmazonS3Exception>(() =>
+            S3.GetObjectLockConfigurationAsync(new() { BucketName = Bucket }, Cancelled)
+        );
+
+        await Page.GetByRole(AriaRole.Link, new() { Name = "Activity" }).ClickAsync();
+        await Page.GetByText("Watching 1 server").WaitForAsync();
+
+        var errors = Row(Bucket).Filter(new() { HasText = "GetObjectLockConfiguration" });
+        await errors.First.WaitForAsync();
+        (await errors.CountAsync()).ShouldBe(1);
+    }
+
+    [Fact]
     public async Task Requests_are_listed_charted_filtered_and_paused()
     {
         await SignInAsync("#/activity");

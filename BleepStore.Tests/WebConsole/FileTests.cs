@@ -14,6 +14,21 @@ public sealed class FileTests(ConsoleFixture bed) : ConsoleTest(bed)
         """<svg xmlns="http://www.w3.org/2000/svg" width="40" height="30"><script>parent.hacked = top.hacked = 1</script><rect width="40" height="30"/></svg>""";
 
     [Fact]
+    public async Task The_list_shows_another_clients_uploads_after_Refresh_and_on_focus()
+    {
+        await OpenBucketAsync();
+        await Page.GetByText("Drop files here").WaitForAsync();
+
+        await PutAsync("first.txt");
+        await Button("Refresh").ClickAsync();
+        await Row("first.txt").WaitForAsync();
+
+        await PutAsync("second.txt");
+        await Page.EvaluateAsync("dispatchEvent(new Event('focus'))");
+        await Row("second.txt").WaitForAsync();
+    }
+
+    [Fact]
     public async Task Previews_show_file_content_without_executing_it()
     {
         await PutAsync("drawing.svg", Picture, "image/svg+xml");

@@ -27,6 +27,17 @@ public sealed class SignInTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
+    public async Task A_link_signs_in_and_its_secret_leaves_the_address()
+    {
+        await Page.GotoAsync(
+            $"{Console}#sign-in?access_key={ServerProcess.AccessKey}&secret_key={ServerProcess.SecretKey}"
+        );
+
+        await FindBucketAsync();
+        Page.Url.ShouldNotContain(ServerProcess.SecretKey);
+    }
+
+    [Fact]
     public async Task A_wrong_secret_shows_an_error_and_can_be_corrected()
     {
         await Page.GotoAsync(Console.ToString());

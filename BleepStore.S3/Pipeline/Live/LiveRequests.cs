@@ -57,6 +57,11 @@ internal sealed class LiveRequests(Func<string> getServer, TimeProvider time) : 
             return;
         }
 
+        if (ConsoleRequestFeature.IsExpectedMiss(summary))
+        {
+            return;
+        }
+
         var plain = TracedRequest.Of(summary, Server, time.GetUtcNow());
         var detailed = WithHttp(plain, summary);
         var caller = TracedCaller.Of(summary);

@@ -30,6 +30,7 @@ export class Grid {
   items = [];
   selected = new Set();
   next;
+  loadedPages = 0;
   isLoading = false;
   element;
   #options;
@@ -156,6 +157,7 @@ export class Grid {
         at = this.#active,
         isIn = this.#space.contains(document.activeElement);
       this.items = [];
+      this.loadedPages = 0;
       this.selected = new Set(page.rows.filter(item => keys.has(idOf(item))));
       for (const row of this.#shown.values()) row.remove();
       this.#shown.clear();
@@ -180,6 +182,7 @@ export class Grid {
   #add({ rows, next }) {
     for (const item of rows) this.items.push(item);
     this.next = next;
+    this.loadedPages++;
     this.isLoading = false;
     this.element.setAttribute('aria-busy', 'false');
     this.element.setAttribute('aria-rowcount', next ? -1 : this.items.length + 1);

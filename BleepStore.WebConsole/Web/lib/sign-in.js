@@ -5,9 +5,13 @@ import { field, form, input, select } from './forms.js';
 import { finishSignIn, startSignIn } from './oidc.js';
 import { Session } from './session.js';
 
-/** Resolves to a session: one from a completed OpenID Connect redirect, the stored one, or one from the sign-in page. */
+const LINK = '#sign-in?';
+
+/** Resolves to a session: one from a sign-in link or a completed OpenID Connect redirect, the stored one, or one from the sign-in page. */
 export async function signIn(settings) {
   try {
+    const link = takeLink();
+    if (link) return await Session.begin(settings, link.get('access_key') ?? '', link.get('secret_key') ?? '');
     const identity = settings.oidc && (await finishSignIn());
     if (identity)
       return await (identity.roles.length === 1
@@ -20,6 +24,15 @@ export async function signIn(settings) {
     Session.restore(settings) ??
     showSignIn(settings, Session.clearExpired() ? 'Your session has expired. Sign in again.' : '')
   );
+}
+
+// The Aspire dashboard links to a development server with its credentials in the fragment, which browsers do not send.
+// Other hosts ignore them, so that a link cannot sign a user in to someone else's account.
+function takeLink() {
+  if (!location.hash.startsWith(LINK)) return undefined;
+  const fields = new URLSearchParams(location.hash.slice(LINK.length));
+  history.replaceState(null, '', location.pathname);
+  return ['localhost', '127.0.0.1'].includes(location.hostname) ? fields : undefined;
 }
 
 function showCard(title, ...children) {

@@ -11,6 +11,8 @@ import { bytes, date, visible } from '../../lib/format.js';
 import { Grid } from '../../lib/grid.js';
 import { attempt } from '../../lib/notices.js';
 
+const FOCUS_DELAY = 400;
+
 /** Creates the grid, which starts to load. It calls `changed` when its rows or selection change. */
 export function createGrid(view, { changed, chooseFiles }) {
   const { s3, bucket, prefix, place, signal, mayWrite, mayDelete } = view;
@@ -47,7 +49,24 @@ export function createGrid(view, { changed, chooseFiles }) {
     signal,
   );
   grid.element.classList.toggle('deleted', view.showsDeleted);
+  reloadOnFocus(grid, signal);
   return grid;
+}
+
+// A reload keeps only the first page and replaces the rows, so it spares a long list, and the click that focuses the window.
+function reloadOnFocus(grid, signal) {
+  let timer;
+  const reload = () => {
+    const isInUse = grid.element.matches(':active') || document.querySelector('dialog[open], .menu');
+    if (!document.hidden && !isInUse && !grid.isLoading && grid.loadedPages <= 1) grid.reload();
+  };
+  const schedule = () => {
+    clearTimeout(timer);
+    timer = setTimeout(reload, FOCUS_DELAY);
+  };
+  addEventListener('focus', schedule, { signal });
+  document.addEventListener('visibilitychange', schedule, { signal });
+  signal.addEventListener('abort', () => clearTimeout(timer));
 }
 
 async function listPage(view, from, options) {

@@ -15,6 +15,7 @@ export function createToolbar(view, grid, { chooseFolder }) {
   const onFolder = [
     h('div', { class: 'search' }, icon('search'), search),
     total,
+    tool('Refresh', 'refresh', () => grid.reload()),
     showsHistory && deleted,
     showsHistory && view.versioning !== '' && button('Earlier time', view.chooseTime, { icon: 'history' }),
     mayWrite && button('New folder', () => createFolder(view), { icon: 'plus' }),
