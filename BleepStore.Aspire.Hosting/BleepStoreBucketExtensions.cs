@@ -106,6 +106,44 @@ public static class BleepStoreBucketExtensions
         );
     }
 
+    /// <summary>Posts the bucket's S3 event records to another resource. As on AWS, two rules of a bucket must not match the same event.</summary>
+    /// <param name="builder">The bucket.</param>
+    /// <param name="receiver">A project or another resource with an HTTP endpoint.</param>
+    /// <param name="path">The path that receives the events, such as <c>/uploaded</c>.</param>
+    /// <param name="events">The event types. Defaults to <c>s3:ObjectCreated:*</c> and <c>s3:ObjectRemoved:*</c>.</param>
+    /// <param name="prefix">Selects only the keys that start with this text.</param>
+    /// <param name="suffix">Selects only the keys that end with this text.</param>
+    /// <param name="endpointName">The receiver's endpoint. By default, run mode prefers HTTPS, and publish mode prefers HTTP.</param>
+    public static IResourceBuilder<BleepStoreBucketResource> WithNotifications(
+        this IResourceBuilder<BleepStoreBucketResource> builder,
+        IResourceBuilder<IResourceWithEndpoints> receiver,
+        string path,
+        string[]? events = null,
+        string? prefix = null,
+        string? suffix = null,
+        string? endpointName = null
+    )
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(receiver);
+        ArgumentNullException.ThrowIfNull(path);
+        var target = new WebhookTarget(receiver.Resource, path.TrimStart('/'), endpointName);
+        var rule = new Dictionary<string, object>
+        {
+            ["QueueArn"] = $"arn:aws:sqs:::{target.Name}",
+            ["Events"] = events ?? ["s3:ObjectCreated:*", "s3:ObjectRemoved:*"],
+        };
+        var filters = new[] { new { Name = "prefix", Value = prefix }, new { Name = "suffix", Value = suffix } };
+        if (Array.FindAll(filters, filter => !string.IsNullOrEmpty(filter.Value)) is [_, ..] used)
+        {
+            rule["Filter"] = new { Key = new { FilterRules = used } };
+        }
+
+        builder.Resource.Declaration.AddRule("notifications", rule, "QueueConfigurations");
+        builder.Resource.Parent.Webhooks.Add(target);
+        return builder;
+    }
+
     /// <summary>Sets any key of the bucket's entry in <c>server.buckets</c>, and replaces its earlier value.</summary>
     /// <param name="builder">The bucket.</param>
     /// <param name="key">A key such as <c>policy</c>, <c>notifications</c> or <c>quota.max_bytes</c>.</param>

@@ -39,15 +39,31 @@ public static class BleepStoreBuilderExtensions
             accessKey?.Resource,
             secret
         );
-        return builder
+        var store = builder
             .AddExecutableOrContainer(resource)
             .WithServerEndpoint(BleepStoreResource.S3EndpointName, port, S3Port)
             .WithOtlpExporter()
             .WithEnvironment(resource.SetVariables)
             .WithS3Dashboard(resource.Credentials);
+        if (builder.ExecutionContext.IsPublishMode)
+        {
+            return store;
+        }
+
+        // The server does not know the port of Aspire's proxy.
+        store
+            .WithAdminApi()
+            .WithRequestedHttps()
+            .WithEnvironment("BLEEPSTORE__CONSOLE__S3_URL", resource.UriExpression);
+        if (secretKey is null)
+        {
+            builder.ShowParameter(secret);
+        }
+
+        return accessKey is null && secretKey is null ? store.WithSignInLink(resource.Credentials) : store;
     }
 
-    /// <summary>Enables the web console and the admin API, and adds a dashboard command that verifies object data.</summary>
+    /// <summary>Enables the web console and the admin API in the published application. In run mode, they are always on, and this sets their port.</summary>
     /// <param name="builder">The server resource builder.</param>
     /// <param name="port">The port of the console and the admin API. Defaults to a free port.</param>
     public static IResourceBuilder<BleepStoreResource> WithAdminApi(
@@ -56,6 +72,11 @@ public static class BleepStoreBuilderExtensions
     )
     {
         ArgumentNullException.ThrowIfNull(builder);
+        if (builder.Resource.HasAdminApi)
+        {
+            return builder.WithEndpoint(BleepStoreResource.AdminEndpointName, endpoint => endpoint.Port = port);
+        }
+
         return builder
             .WithServerEndpoint(BleepStoreResource.AdminEndpointName, port, AdminPort)
             .WithAdminDashboard(builder.Resource.Credentials);
@@ -149,12 +170,8 @@ public static class BleepStoreBuilderExtensions
         variables["BLEEPSTORE__AUTH__ACCESS_KEY"] = store.AccessKeyReference;
         variables["BLEEPSTORE__AUTH__SECRET_KEY"] = store.SecretKeyParameter;
         variables["BLEEPSTORE__SERVER__REGION"] = store.Region;
-        DeclarationVariables.Add(store, variables);
-        if (
-            !store
-                .Annotations.OfType<EndpointAnnotation>()
-                .Any(endpoint => endpoint.Name == BleepStoreResource.AdminEndpointName)
-        )
+        DeclarationVariables.Add(store, context);
+        if (!store.HasAdminApi)
         {
             variables["BLEEPSTORE__SERVER__ADMIN_PORT"] = "off";
         }

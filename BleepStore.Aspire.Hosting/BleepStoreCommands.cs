@@ -5,6 +5,8 @@ using Amazon.Runtime.Internal.Auth;
 using Aspire.Hosting.ApplicationModel;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
+#pragma warning disable ASPIREINTERACTION001 // Command arguments are experimental in the oldest supported Aspire.
+
 namespace Aspire.Hosting;
 
 /// <summary>Dashboard commands for a running server. Requests are signed with the root credentials.</summary>
@@ -89,7 +91,7 @@ internal static class BleepStoreCommands
         CancellationToken cancellationToken
     )
     {
-        using var http = new HttpClient();
+        using var http = new ServerClients(endpoint).CreateHttpClient();
         using var request = new HttpRequestMessage(method, new Uri(new Uri(endpoint.Url), path))
         {
             Content = body is null ? null : new StringContent(body),
@@ -103,7 +105,7 @@ internal static class BleepStoreCommands
         }
     }
 
-    private static ResourceCommandState WhenHealthy(UpdateCommandStateContext context) =>
+    public static ResourceCommandState WhenHealthy(UpdateCommandStateContext context) =>
         context.ResourceSnapshot.HealthStatus is HealthStatus.Healthy
             ? ResourceCommandState.Enabled
             : ResourceCommandState.Disabled;

@@ -56,40 +56,98 @@ public static class BleepStoreReferenceExtensions
     )
         where TDestination : IResourceWithEnvironment
     {
+        ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(source);
-        var key = source.GetOrAddKey(access);
-        var store = source.Resource.Parent;
+        var bucket = source.Resource;
+        var store = bucket.Parent;
+        var isCombined = builder.Resource.Annotations.Contains(new KeyChoice(store, IsCombined: true));
+        builder.WithAnnotation(new KeyChoice(store, isCombined));
+
+        var sharedName = $"{bucket.Name}-{(access == BleepStoreAccess.Write ? "write" : "read")}-key";
+        var key = source.GetOrAddKey(isCombined ? $"{builder.Resource.Name}-{store.Name}-key" : sharedName);
+        key.Grant(bucket.BucketName, access);
+        var connection = source.GetOrAddConnection(
+            isCombined ? $"{builder.Resource.Name}-{bucket.Name}-key" : sharedName,
+            key
+        );
         var credentials = store.Credentials with
         {
-            AccessKey = ReferenceExpression.Create($"{key.Resource.Name}"),
-            SecretKey = key.Resource.SecretKey,
+            AccessKey = ReferenceExpression.Create($"{key.AccessKey}"),
+            SecretKey = key.SecretKey,
         };
         return builder
-            .WithConnection(key, connectionName ?? source.Resource.Name, store, credentials)
-            .WithReferenceRelationship(source.Resource);
+            .WithConnection(connection, connectionName ?? bucket.Name, store, credentials)
+            .WithReferenceRelationship(bucket);
     }
 
-    private static IResourceBuilder<BucketKeyResource> GetOrAddKey(
+    /// <summary>
+    /// Gives a resource one key of its own with the grants of all its limited references to a server, so that it can copy between buckets.
+    /// Call it before those references.
+    /// </summary>
+    /// <param name="builder">The resource that uses the buckets.</param>
+    /// <param name="store">The server that hosts them.</param>
+    /// <exception cref="InvalidOperationException">The resource already has a limited reference to the server.</exception>
+    public static IResourceBuilder<TDestination> WithCombinedKey<TDestination>(
+        this IResourceBuilder<TDestination> builder,
+        IResourceBuilder<BleepStoreResource> store
+    )
+        where TDestination : IResourceWithEnvironment
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(store);
+        if (builder.Resource.Annotations.Contains(new KeyChoice(store.Resource, IsCombined: false)))
+        {
+            throw new InvalidOperationException(
+                $"'{builder.Resource.Name}' already has a key for a bucket of '{store.Resource.Name}'. Call WithCombinedKey before WithReference."
+            );
+        }
+
+        return builder.WithAnnotation(new KeyChoice(store.Resource, IsCombined: true));
+    }
+
+    /// <summary>Omits the <c>AWS_*</c> variables from all of a resource's BleepStore references, so that its other AWS clients keep their settings.</summary>
+    /// <param name="builder">The resource that uses the server.</param>
+    public static IResourceBuilder<TDestination> WithoutAwsEnvironment<TDestination>(
+        this IResourceBuilder<TDestination> builder
+    )
+        where TDestination : IResourceWithEnvironment
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        return builder.WithAnnotation(new NoAwsEnvironment());
+    }
+
+    private static LimitedKey GetOrAddKey(this IResourceBuilder<BleepStoreBucketResource> bucket, string name)
+    {
+        var keys = bucket.Resource.Parent.Keys;
+        if (keys.Find(key => key.AccessKey == name) is { } existing)
+        {
+            return existing;
+        }
+
+        var secret = ParameterResourceBuilderExtensions.CreateDefaultPasswordParameter(
+            bucket.ApplicationBuilder,
+            $"{name}-secret",
+            special: false
+        );
+        keys.Add(new LimitedKey(name, secret));
+        return keys[^1];
+    }
+
+    private static IResourceBuilder<BucketKeyResource> GetOrAddConnection(
         this IResourceBuilder<BleepStoreBucketResource> bucket,
-        BleepStoreAccess access
+        string name,
+        LimitedKey key
     )
     {
         var application = bucket.ApplicationBuilder;
-        var keys = bucket.Resource.Parent.Keys;
-        var name = $"{bucket.Resource.Name}-{(access == BleepStoreAccess.Write ? "write" : "read")}-key";
-        if (keys.Find(key => key.Name == name) is { } existing)
+        var connections = application.Resources.OfType<BucketKeyResource>();
+        if (connections.FirstOrDefault(connection => connection.Connects(bucket.Resource, key)) is { } existing)
         {
             return application.CreateResourceBuilder(existing);
         }
 
-        var secret = ParameterResourceBuilderExtensions.CreateDefaultPasswordParameter(
-            application,
-            $"{name}-secret",
-            special: false
-        );
-        keys.Add(new BucketKeyResource(name, bucket.Resource, access, secret));
         return application
-            .AddResource(keys[^1])
+            .AddResource(new BucketKeyResource(name, bucket.Resource, key))
             .WithInitialState(
                 new()
                 {
@@ -112,6 +170,11 @@ public static class BleepStoreReferenceExtensions
             .WithReference(source, connectionName, optional: false)
             .WithEnvironment(context =>
             {
+                if (builder.Resource.HasAnnotationOfType<NoAwsEnvironment>())
+                {
+                    return;
+                }
+
                 var variables = context.EnvironmentVariables;
                 foreach (var service in (string[])["S3", "IAM", "STS"])
                 {
@@ -123,4 +186,8 @@ public static class BleepStoreReferenceExtensions
                 variables["AWS_REGION"] = store.Region;
                 variables["AWS_DEFAULT_REGION"] = store.Region;
             });
+
+    private sealed record KeyChoice(BleepStoreResource Store, bool IsCombined) : IResourceAnnotation;
+
+    private sealed class NoAwsEnvironment : IResourceAnnotation;
 }

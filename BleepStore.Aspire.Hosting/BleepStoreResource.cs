@@ -1,3 +1,5 @@
+using System.Security.Cryptography.X509Certificates;
+
 namespace Aspire.Hosting.ApplicationModel;
 
 /// <summary>A BleepStore server. It runs as a local process and is published as a container.</summary>
@@ -63,8 +65,17 @@ public sealed class BleepStoreResource : ExecutableResource, IResourceWithConnec
     /// <summary>The buckets to create at startup.</summary>
     internal OrderedDictionary<string, BucketDeclaration> Buckets { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The keys that are limited to one bucket.</summary>
-    internal List<BucketKeyResource> Keys { get; } = [];
+    /// <summary>The keys that are limited to some buckets.</summary>
+    internal List<LimitedKey> Keys { get; } = [];
+
+    /// <summary>The receivers of the buckets' events.</summary>
+    internal List<WebhookTarget> Webhooks { get; } = [];
+
+    /// <summary>The certificate that the server presents, or null for plain HTTP. Set when the application starts.</summary>
+    internal X509Certificate2? Certificate { get; set; }
+
+    internal bool HasAdminApi =>
+        Annotations.OfType<EndpointAnnotation>().Any(endpoint => endpoint.Name == AdminEndpointName);
 
     IEnumerable<KeyValuePair<string, ReferenceExpression>> IResourceWithConnectionString.GetConnectionProperties() =>
         GetConnectionProperties();

@@ -16,7 +16,8 @@ internal sealed class BucketDeclaration
     }
 
     /// <summary>Appends to a setting that is a list of rules.</summary>
-    public void AddRule(string key, object rule)
+    /// <param name="listName">The property that holds the list, or null if the list is the whole document.</param>
+    public void AddRule(string key, object rule, string? listName = null)
     {
         if (_rules.TryAdd(key, []) && Settings.ContainsKey(key))
         {
@@ -26,6 +27,7 @@ internal sealed class BucketDeclaration
         }
 
         _rules[key].Add(rule);
-        Settings[key] = JsonSerializer.Serialize(_rules[key]);
+        object document = listName is null ? _rules[key] : new Dictionary<string, object> { [listName] = _rules[key] };
+        Settings[key] = JsonSerializer.Serialize(document);
     }
 }

@@ -1,5 +1,3 @@
-using Amazon.Runtime;
-using Amazon.S3;
 using Aspire.Hosting.ApplicationModel;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -17,10 +15,11 @@ internal static partial class BucketLifecycle
     {
         try
         {
+            var clients = new ServerClients(bucket.Parent.PrimaryEndpoint);
             foreach (var folder in bucket.SeedFolders)
             {
                 await PublishStateAsync(services, bucket, KnownResourceStates.Starting);
-                using var s3 = await ConnectAsync(bucket.Parent, cancellationToken);
+                using var s3 = await clients.CreateS3ClientAsync(bucket.Parent.Credentials, cancellationToken);
                 await folder.UploadAsync(s3, bucket.BucketName, cancellationToken);
             }
 
@@ -42,22 +41,6 @@ internal static partial class BucketLifecycle
         services
             .GetRequiredService<ResourceNotificationService>()
             .PublishUpdateAsync(bucket, snapshot => snapshot with { State = state });
-
-    private static async Task<AmazonS3Client> ConnectAsync(
-        BleepStoreResource store,
-        CancellationToken cancellationToken
-    ) =>
-        new(
-            await store.AccessKeyReference.GetValueAsync(cancellationToken),
-            await store.SecretKeyParameter.GetValueAsync(cancellationToken),
-            new AmazonS3Config
-            {
-                ServiceURL = store.PrimaryEndpoint.Url,
-                AuthenticationRegion = store.Region,
-                ForcePathStyle = true,
-                DefaultConfigurationMode = DefaultConfigurationMode.Standard,
-            }
-        );
 
     private static partial class Log
     {

@@ -27,11 +27,15 @@ internal static class ServerDefaults
             () => server.ApplicationBuilder.Configuration["BLEEPSTORE:SERVER:REGION"] ?? "us-east-1"
         );
         server.WithAnnotation(new CredentialsAnnotation(credentials));
-        server.WithListener("s3", "server.port", ports.S3Port).WithS3Dashboard(credentials);
+        server.WithListener("s3", "server.port", ports.S3Port).WithS3Dashboard(credentials).WithUploadSamplesCommand();
         if (ports.AdminPort is { } adminPort)
             server.WithListener("admin", "server.admin_port", adminPort).WithAdminDashboard(credentials);
         else
             server.WithSetting("server.admin_port", "off");
+
+        var configuration = server.ApplicationBuilder.Configuration;
+        if (configuration["Parameters:secret-key"] is null && configuration["BLEEPSTORE:AUTH:SECRET_KEY"] is null)
+            server.WithSignInLink(credentials);
 
         if (settings.ShutdownTimeout is { } timeout)
             server.WithSetting("server.shutdown_timeout", $"{(int)timeout.TotalSeconds}s");

@@ -1,3 +1,5 @@
+using Aspire.Hosting.ApplicationModel;
+
 namespace BleepStore.Tests.AppHost;
 
 /// <summary>Runs the default profile under Aspire.</summary>
@@ -22,5 +24,14 @@ public sealed class GraphTests
         await s3.PutSampleAsync("graph", "a");
         await s3.ShouldHaveSampleAsync("graph", "a");
         File.Exists(data.Join("metadata.db")).ShouldBeTrue();
+
+        await graph.RunCommandAsync("bleepstore", "upload-samples", limit.Token);
+        (await s3.ListObjectsV2Async(new() { BucketName = "samples" }, limit.Token)).KeyCount.ShouldBe(3);
+        await s3.PutSampleAsync("samples", "hello.txt");
+        await graph.RunCommandAsync("bleepstore", "upload-samples", limit.Token);
+        await s3.ShouldHaveSampleAsync("samples", "hello.txt");
+
+        var links = builder.Resources.SelectMany(resource => resource.Annotations.OfType<ResourceUrlAnnotation>());
+        links.Single(link => link.DisplayText == "Console").Url.ShouldNotContain("secret");
     }
 }

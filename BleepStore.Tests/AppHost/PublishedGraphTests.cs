@@ -100,6 +100,40 @@ public sealed class PublishedGraphTests
         web.GetRawText().ShouldNotMatch(@"s3-secret-key|\{(s3|photos)\.connectionString");
     }
 
+    [Fact]
+    [Part(Parts.Slow)]
+    public async Task A_combined_key_and_omitted_variables_affect_only_the_project_that_asks()
+    {
+        using var manifest = await PublishAsync(graph =>
+        {
+            var s3 = graph.AddBleepStore("s3");
+            var web = graph.AddContainer("web", "web").WithCombinedKey(s3);
+            var inbox = s3.AddBucket("inbox").WithNotifications(web, "/uploaded");
+            var photos = s3.AddBucket("photos");
+            web.WithHttpEndpoint(targetPort: 80)
+                .WithReference(inbox, BleepStoreAccess.Read)
+                .WithReference(photos, BleepStoreAccess.Write)
+                .WithReference(photos, BleepStoreAccess.Read, "gallery")
+                .WithoutAwsEnvironment();
+            var worker = graph.AddContainer("worker", "worker").WithReference(inbox, BleepStoreAccess.Read);
+            Should.Throw<InvalidOperationException>(() => worker.WithCombinedKey(s3));
+        });
+
+        Read("s3", "BLEEPSTORE__AUTH__USERS__1000__BUCKETS").ShouldBe("""{"inbox":"read","photos":"write"}""");
+        Read("s3", "BLEEPSTORE__AUTH__USERS__1001__BUCKETS").ShouldBe("""{"inbox":"read"}""");
+        Read("s3", "BLEEPSTORE__QUEUE__TARGETS__1000__URL").ShouldBe("{web.bindings.http.url}/uploaded");
+        Read("s3", "BLEEPSTORE__SERVER__ADMIN_PORT").ShouldBe("off");
+        Read("web", "INBOX_ACCESSKEY").ShouldBe("web-s3-key");
+        Read("web", "PHOTOS_ACCESSKEY").ShouldBe("web-s3-key");
+        VariablesOf("web").GetRawText().ShouldNotContain("AWS_");
+        Read("worker", "AWS_ACCESS_KEY_ID").ShouldBe("inbox-read-key");
+
+        JsonElement VariablesOf(string resource) =>
+            manifest.RootElement.GetProperty("resources").GetProperty(resource).GetProperty("env");
+
+        string? Read(string resource, string name) => VariablesOf(resource).GetProperty(name).GetString();
+    }
+
     private static async Task<JsonDocument> PublishAsync(Action<IDistributedApplicationBuilder> describe)
     {
         var file = Path.Combine(Path.GetTempPath(), Path.GetRandomFileName() + ".json");
