@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using BleepStore.Cli.Connection;
 using BleepStore.Common;
 using BleepStore.Configuration;
@@ -15,6 +16,7 @@ internal sealed class CommandBuilder(
 )
 {
     private readonly CommonOptions _common = new();
+    private string? _defaultServer;
 
     public Option<string?> AdminUrl { get; } =
         new("--url") { Description = "Admin API URL (default: the server on this host)", HelpName = "URL" };
@@ -94,20 +96,30 @@ internal sealed class CommandBuilder(
     ) => Create(name, description, [.. symbols, url, .. _common.All], action);
 
     /// <summary>Finds the server of a command that <see cref="CreateSearching"/> has created. A restarted server must be found again.</summary>
-    public Task<ServerTarget> FindTargetAsync(
+    public async Task<ServerTarget> FindTargetAsync(
         ParseResult parsed,
         Option<string?> url,
         TextWriter warnings,
         CancellationToken cancellationToken
-    ) =>
-        ServerTarget.FindAsync(
+    )
+    {
+        var target = await ServerTarget.FindAsync(
             _common.GetConfigFile(parsed),
             _common.GetOverrides(parsed),
             parsed.GetValue(url),
             environment,
             warnings,
-            cancellationToken
+            cancellationToken,
+            new HostServers(parsed, environment)
         );
+        if (target.Local is { IsDefault: true, Record: var server } && HostServers.Describe(server) != _defaultServer)
+        {
+            _defaultServer = HostServers.Describe(server);
+            await errors.WriteLineAsync($"bleepstore: note: Using this host's server at {_defaultServer}.");
+        }
+
+        return target;
+    }
 
     /// <summary>Creates a command that calls the admin API of a running server. Adds <c>--url</c>, <c>--config</c> and <c>--data</c>.</summary>
     public Command CreateAdmin(
@@ -141,7 +153,12 @@ internal sealed class CommandBuilder(
         }
 
         command.SetAction(
-            (parsed, cancellationToken) => CommandGuard.RunAsync(errors, () => action(parsed, cancellationToken))
+            (parsed, cancellationToken) =>
+                CommandGuard.RunAsync(
+                    errors,
+                    () => action(parsed, cancellationToken),
+                    error => ListHints(parsed, error)
+                )
         );
     }
 
@@ -166,5 +183,14 @@ internal sealed class CommandBuilder(
         }
 
         return ExitCodes.Success;
+    }
+
+    // Selecting a server does not correct an invalid argument.
+    private IEnumerable<string> ListHints(ParseResult parsed, Exception error)
+    {
+        var hasArguments = parsed.Tokens.Any(token => token.Type == TokenType.Argument);
+        return _defaultServer is not null || (error is ConfigurationException && hasArguments)
+            ? []
+            : new HostServers(parsed, environment).ListHints();
     }
 }

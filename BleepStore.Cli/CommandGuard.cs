@@ -7,7 +7,13 @@ namespace BleepStore.Cli;
 /// <summary>Converts exceptions from a command into a message on standard error and an exit code.</summary>
 internal static class CommandGuard
 {
-    public static async Task<int> RunAsync(TextWriter errors, Func<Task<int>> command)
+    /// <summary>Runs the command and returns its exit code.</summary>
+    /// <param name="listHints">Returns the notes to print after an expected error.</param>
+    public static async Task<int> RunAsync(
+        TextWriter errors,
+        Func<Task<int>> command,
+        Func<Exception, IEnumerable<string>>? listHints = null
+    )
     {
         try
         {
@@ -15,27 +21,32 @@ internal static class CommandGuard
         }
         catch (ConfigurationException e)
         {
-            foreach (var line in e.Lines)
-            {
-                await errors.WriteLineAsync("bleepstore: " + line);
-            }
-
-            return ExitCodes.Usage;
+            return await FailAsync(ExitCodes.Usage, [.. e.Lines, .. ListNotes(e)]);
         }
         catch (CommandException e)
         {
-            await errors.WriteLineAsync("bleepstore: " + e.Message.ReplaceLineEndings(" "));
-            return e.ExitCode;
+            return await FailAsync(e.ExitCode, [e.Message.ReplaceLineEndings(" "), .. ListNotes(e)]);
         }
         catch (SqliteLoadException e)
         {
-            await errors.WriteLineAsync("bleepstore: " + e.Message);
-            return ExitCodes.StoreUnavailable;
+            return await FailAsync(ExitCodes.StoreUnavailable, [e.Message]);
         }
         catch (Exception e)
         {
-            await errors.WriteLineAsync($"bleepstore: unexpected error: {e}");
-            return ExitCodes.Failure;
+            return await FailAsync(ExitCodes.Failure, [$"unexpected error: {e}"]);
+        }
+
+        IEnumerable<string> ListNotes(Exception error) =>
+            listHints?.Invoke(error).Select(hint => "note: " + hint) ?? [];
+
+        async Task<int> FailAsync(int exitCode, string[] lines)
+        {
+            foreach (var line in lines)
+            {
+                await errors.WriteLineAsync(SystemdJournal.AsError("bleepstore: " + line));
+            }
+
+            return exitCode;
         }
     }
 }

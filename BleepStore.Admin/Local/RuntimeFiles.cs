@@ -99,6 +99,20 @@ internal static class RuntimeFiles
         return [.. directories.Distinct(StringComparer.Ordinal).SelectMany(ReadAll)];
     }
 
+    /// <summary>Returns true if a file's server has ended. A server locks its file before it writes the content.</summary>
+    public static bool IsStale(RuntimeFile file)
+    {
+        try
+        {
+            using var unused = LockFile.TryAcquireReadOnly(file.Path, out _);
+            return unused is not null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return !File.Exists(file.Path);
+        }
+    }
+
     private static string? FindChosen(IReadOnlyDictionary<string, string> environment) =>
         environment.GetValueOrDefault(EnvironmentSettings.RuntimeDirectoryVariable) is { Length: > 0 } path
             ? Path.GetFullPath(path)
@@ -155,16 +169,14 @@ internal static class RuntimeFiles
             ? LinuxCalls.Open(path, LinuxCalls.ReadOnly | LinuxCalls.NoFollow | NonBlocking, out _)
             : File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
 
-    // A file is locked before it has content, so a readable file without a lock has lost its server.
     private static void DeleteStale(string directory)
     {
         foreach (var file in ReadAll(directory).Where(file => file.Owner is null || file.Owner == LinuxCalls.GetUser()))
         {
             try
             {
-                if (LockFile.TryAcquireReadOnly(file.Path, out _) is { } unused)
+                if (IsStale(file))
                 {
-                    unused.Dispose();
                     File.Delete(file.Path);
                 }
             }

@@ -34,6 +34,9 @@ internal sealed class LocalServer
 
     public RuntimeRecord Record { get; }
 
+    /// <summary>True if the command selects no store, and this is the host's only server.</summary>
+    public bool IsDefault => _selector.UsesDefault;
+
     public Uri S3Url => ServerConnection.GetLocalUrl(Record.Host, Record.Port, Record.IsTls);
 
     /// <summary>Null if the admin API is off.</summary>

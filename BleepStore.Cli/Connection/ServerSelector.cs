@@ -9,11 +9,13 @@ namespace BleepStore.Cli.Connection;
 /// <summary>Decides which runtime files belong to the server that a command's options and working directory refer to.</summary>
 /// <param name="file">The value of <c>--config</c> or <c>BLEEPSTORE_CONFIG</c>, or null.</param>
 /// <param name="configured">The configuration, or null if it cannot be loaded.</param>
+/// <param name="host">Supplies the server if no file matches, or is null.</param>
 internal sealed class ServerSelector(
     string? file,
     IReadOnlyDictionary<string, SourcedValue> flags,
     IReadOnlyDictionary<string, string> environment,
-    BleepStoreOptions? configured
+    BleepStoreOptions? configured,
+    HostServers? host
 )
 {
     private readonly IReadOnlyDictionary<string, SourcedValue> _variables = EnvironmentSettings.Read(environment);
@@ -34,6 +36,16 @@ internal sealed class ServerSelector(
 
     private string[] Stores => field ??= ListStores();
 
+    /// <summary>True if the last selection was the host's only server, for lack of a match.</summary>
+    public bool UsesDefault { get; private set; }
+
+    /// <summary>Returns the default places of all engines in a data directory that hold a store.</summary>
+    public static string[] ListStoresIn(string data)
+    {
+        string[] places = [data, Path.Join(data, "metadata"), Path.Join(data, "cluster")];
+        return Array.FindAll(places, HoldsStore);
+    }
+
     /// <summary>Returns the matching files in groups of equal rank, best first.</summary>
     public List<RuntimeFile[]> Select()
     {
@@ -41,7 +53,7 @@ internal sealed class ServerSelector(
 
         // A store that another server has open is not a copy that the operator is working on.
         var hasOwnStore = files.Count > 0 && Stores.Length > 0 && !files.Exists(found => HasStore(found.Record));
-        return
+        List<RuntimeFile[]> matches =
         [
             .. files
                 .GroupBy(found => Weigh(found.Record, hasOwnStore))
@@ -49,6 +61,14 @@ internal sealed class ServerSelector(
                 .OrderByDescending(group => group.Key)
                 .Select(group => group.ToArray()),
         ];
+        var only = matches.Count == 0 ? host?.FindDefault() : null;
+        UsesDefault = only is not null;
+        if (only is not null)
+        {
+            matches.Add([only]);
+        }
+
+        return matches;
     }
 
     private static bool HoldsStore(string directory) =>
@@ -158,9 +178,7 @@ internal sealed class ServerSelector(
             return [Path.GetFullPath(directory)];
         }
 
-        var data = Path.GetFullPath(DataDirectory.ExpandHome(FindSetting("data") ?? "data"));
-        string[] places = [data, Path.Join(data, "metadata"), Path.Join(data, "cluster")];
-        return Array.FindAll(places, HoldsStore);
+        return ListStoresIn(Path.GetFullPath(DataDirectory.ExpandHome(FindSetting("data") ?? "data")));
     }
 
     private string? FindSetting(string key) =>

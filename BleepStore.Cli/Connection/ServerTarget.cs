@@ -47,7 +47,8 @@ internal sealed class ServerTarget
         string? url,
         IReadOnlyDictionary<string, string> environment,
         TextWriter errors,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        HostServers? host = null
     )
     {
         if (url is not null)
@@ -70,7 +71,7 @@ internal sealed class ServerTarget
         try
         {
             var named = file ?? ConfigurationLoader.FindNamedFile(environment);
-            var selector = new ServerSelector(named, flags, environment, configured);
+            var selector = new ServerSelector(named, flags, environment, configured, host);
             var local = await LocalServer.FindAsync(selector, environment, cancellationToken);
             return local is null && error is not null
                 ? throw Explain(error, reads)

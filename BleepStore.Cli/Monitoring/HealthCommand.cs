@@ -14,14 +14,14 @@ internal sealed class HealthCommand(CommandBuilder cli)
 {
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly CommonOptions _common = new();
     private readonly Option<string?> _url = ServerConnection.CreateUrlOption();
 
     public Command Create() =>
-        cli.Create(
+        cli.CreateSearching(
             "health",
             "Check whether a running server can serve S3 requests. Exits 0 if it can.",
-            [_url, .. _common.All],
+            [],
+            _url,
             async (parsed, token) =>
                 await CheckAsync(
                     await FindAsync(parsed, token),
@@ -32,18 +32,11 @@ internal sealed class HealthCommand(CommandBuilder cli)
 
     private async Task<ServerTarget> FindAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var file = _common.GetConfigFile(parsed);
+        var file = parsed.GetValue<string?>("--config");
         var url = parsed.GetValue(_url);
         try
         {
-            return await ServerTarget.FindAsync(
-                file,
-                _common.GetOverrides(parsed),
-                url,
-                cli.Environment,
-                cli.Errors,
-                cancellationToken
-            );
+            return await cli.FindTargetAsync(parsed, _url, cli.Errors, cancellationToken);
         }
         catch (ConfigurationException) when (url is not null && file is null)
         {
