@@ -1,4 +1,5 @@
 using System.CommandLine;
+using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sources;
 
@@ -80,7 +81,7 @@ internal sealed class CommonOptions
         var options = ConfigurationLoader.Load(file, environment, flags);
         foreach (var warning in options.Warnings)
         {
-            errors.WriteLine("bleepstore: warning: " + warning);
+            errors.WriteLine(SystemdJournal.AsWarning("bleepstore: warning: " + warning));
         }
 
         return options;

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using BleepStore.Admin.Local;
 using BleepStore.Api.Hosting;
 using BleepStore.Cli;
@@ -33,7 +34,7 @@ internal static class ServeCommand
             var ownerWarning = await FileOwners.FindServerWarningAsync(options, signals.Stop);
             foreach (var warning in FindWarnings(options, arguments.Environment).Append(ownerWarning).OfType<string>())
             {
-                await errors.WriteLineAsync("bleepstore: warning: " + warning);
+                await WarnAsync(errors, warning);
             }
 
             StartupWarmup.Start(options);
@@ -64,11 +65,9 @@ internal static class ServeCommand
                 WindowsService.NotifyReady();
             }
 
-            // This has no effect outside a systemd unit with Type=notify.
-            var systemd = new SystemdNotifier();
-            systemd.Notify(ServiceState.Ready);
+            await NotifySystemdAsync(ServiceState.Ready, errors);
             var wasSignaled = await signals.WaitAsync(server.Stopping);
-            systemd.Notify(ServiceState.Stopping);
+            await NotifySystemdAsync(ServiceState.Stopping, TextWriter.Null);
             await server.StopAsync(signals.Abort);
             return wasSignaled ? ExitCodes.Success : ExitCodes.Failure;
         }
@@ -77,4 +76,20 @@ internal static class ServeCommand
             return ExitCodes.Success;
         }
     }
+
+    // This has no effect without NOTIFY_SOCKET. A container can inherit that variable without access to the socket.
+    private static async Task NotifySystemdAsync(ServiceState state, TextWriter errors)
+    {
+        try
+        {
+            new SystemdNotifier().Notify(state);
+        }
+        catch (Exception e) when (e is SocketException or ArgumentException)
+        {
+            await WarnAsync(errors, $"Failed to notify systemd through NOTIFY_SOCKET: {e.Message}");
+        }
+    }
+
+    private static Task WarnAsync(TextWriter errors, string warning) =>
+        errors.WriteLineAsync(SystemdJournal.AsWarning("bleepstore: warning: " + warning));
 }

@@ -4,6 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using BleepStore.Admin.Routes;
 using BleepStore.Api.Hosting.Http1;
+using BleepStore.Cluster.Peers;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
@@ -45,6 +46,22 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
     public static void CheckRestart(ServerOptions next, ServerOptions running)
     {
         Check(next);
+        TryPorts(next, running);
+    }
+
+    /// <summary>Binds each address briefly, so that a server that cannot listen creates no store.</summary>
+    /// <exception cref="CommandException">An address cannot be bound.</exception>
+    public static void CheckFirstStart(BleepStoreOptions options)
+    {
+        TryPorts(options.Server, running: null);
+        if (options.Cluster is { } cluster && PeerPort.FindError(cluster) is { } error)
+        {
+            throw new CommandException(ExitCodes.AddressUnavailable, error);
+        }
+    }
+
+    private static void TryPorts(ServerOptions next, ServerOptions? running)
+    {
         TryPort("server.host", next.Host, "server.port", next.Port);
         if (next.AdminPort is { } adminPort)
         {
@@ -57,7 +74,7 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
             {
                 var endPoint = new IPEndPoint(address, port);
                 using var socket = Bind(
-                    port == running.Port || port == running.AdminPort ? new IPEndPoint(address, 0) : endPoint,
+                    port == running?.Port || port == running?.AdminPort ? new IPEndPoint(address, 0) : endPoint,
                     endPoint,
                     portKey
                 );

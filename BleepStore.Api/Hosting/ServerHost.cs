@@ -1,5 +1,6 @@
 using BleepStore.Admin.Disks;
 using BleepStore.Admin.Live;
+using BleepStore.Admin.Local;
 using BleepStore.Admin.Observability.Health;
 using BleepStore.Admin.Routes;
 using BleepStore.Common;
@@ -97,6 +98,12 @@ internal sealed partial class ServerHost : IAsyncDisposable
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(listeners.Configure);
         builder.Services.Configure<SocketTransportOptions>(listeners.Configure);
         SocketBuffers.Register(builder.Services);
+
+        // For an existing store, the more useful error is that another server has it open.
+        if (StoreDirectory.Find(options) is null)
+        {
+            Listeners.CheckFirstStart(options);
+        }
 
         var earlierViolation = Invariant.Last;
         var store = await StoreOpener.OpenAsync(options, environment, cancellationToken);

@@ -107,13 +107,7 @@ internal sealed class PeerServer : IAsyncDisposable
         catch (Exception e) when (e.GetBaseException() is SocketException cause)
         {
             await server.DisposeAsync();
-            var endPoint = new IPEndPoint(IPAddress.Parse(settings.BindHost), settings.Self.Port);
-            throw new PeerPortException(
-                cause.SocketErrorCode == SocketError.AddressAlreadyInUse
-                    ? $"The peer port {endPoint} is already in use. Check that this node is not already running, and that no other node has the same address."
-                    : $"Cannot listen on the peer port {endPoint}: {cause.Message}. Check cluster.bind_addr and the port in this node's address.",
-                e
-            );
+            throw new PeerPortException(PeerPort.Explain(settings, cause), e);
         }
     }
 

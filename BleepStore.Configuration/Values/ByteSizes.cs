@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace BleepStore.Configuration.Values;
 
-/// <summary>Parses and formats sizes: an integer with an optional binary (MiB) or decimal (MB) unit.</summary>
+/// <summary>Parses and formats sizes: a number with an optional binary (MiB) or decimal (MB) unit.</summary>
 internal static class ByteSizes
 {
     private static readonly (string Unit, long Bytes)[] Units =
@@ -18,7 +18,7 @@ internal static class ByteSizes
         ("B", 1),
     ];
 
-    /// <summary>Parses values such as <c>1048576</c>, <c>64MiB</c> and <c>5 GB</c>.</summary>
+    /// <summary>Parses values such as <c>1048576</c>, <c>1.5GiB</c> and <c>5 GB</c>. Rounds up to a whole byte, because 0 often means no limit.</summary>
     public static bool TryParse(string text, out long value)
     {
         var number = text.AsSpan().Trim();
@@ -33,16 +33,17 @@ internal static class ByteSizes
             }
         }
 
+        var style = scale == 1 ? NumberStyles.None : NumberStyles.AllowDecimalPoint;
         if (
-            !long.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out value)
-            || value > long.MaxValue / scale
+            !decimal.TryParse(number, style, CultureInfo.InvariantCulture, out var count)
+            || count > long.MaxValue / scale
         )
         {
             value = 0;
             return false;
         }
 
-        value *= scale;
+        value = (long)Math.Ceiling(count * scale);
         return true;
     }
 

@@ -561,7 +561,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
 
     private static void EndProcess(string line)
     {
-        Console.Error.WriteLine(string.Create(CultureInfo.InvariantCulture, $"fatal: {line}"));
+        Console.Error.WriteLine(SystemdJournal.AsError(string.Create(CultureInfo.InvariantCulture, $"fatal: {line}")));
         Console.Error.Flush();
 
         // Environment.Exit could deadlock on a shutdown handler that waits for the committer.

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using BleepStore.Common;
 using BleepStore.S3.Wire.Protocol;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Logging.Console;
@@ -43,6 +44,9 @@ internal sealed class BatchingConsoleLoggerProvider : ILoggerProvider, ISupportE
         _thread.Start();
     }
 
+    /// <summary>True to start each line with its priority for systemd's journal.</summary>
+    public bool WritesPriorities { get; init; }
+
     public ILogger CreateLogger(string categoryName) => new Logger(this, categoryName);
 
     public void SetScopeProvider(IExternalScopeProvider scopeProvider) => _scopes = scopeProvider;
@@ -75,6 +79,11 @@ internal sealed class BatchingConsoleLoggerProvider : ILoggerProvider, ISupportE
             }
 
             var isFirst = _pending.WrittenCount == 0;
+            if (WritesPriorities)
+            {
+                Encoding.UTF8.GetBytes(PriorityOf(entry.LogLevel), _pending);
+            }
+
             Encoding.UTF8.GetBytes(escaped, _pending);
             _isUrgent |= entry.LogLevel > LogLevel.Information || _pending.WrittenCount >= MaxPendingBytes;
             if (isFirst || _isUrgent)
@@ -89,6 +98,16 @@ internal sealed class BatchingConsoleLoggerProvider : ILoggerProvider, ISupportE
             _line = null;
         }
     }
+
+    private static string PriorityOf(LogLevel level) =>
+        level switch
+        {
+            LogLevel.Critical => SystemdJournal.Critical,
+            LogLevel.Error => SystemdJournal.Error,
+            LogLevel.Warning => SystemdJournal.Warning,
+            LogLevel.Information => SystemdJournal.Information,
+            _ => SystemdJournal.Debug,
+        };
 
     // The formatters write the timestamp and the level, which has color codes in a terminal, before the category. Untrusted text follows it.
     private static string Escape(string line, string category)

@@ -1,3 +1,4 @@
+using BleepStore.Common;
 using BleepStore.Configuration.Sections;
 using Microsoft.Extensions.Logging.Console;
 
@@ -79,6 +80,9 @@ internal static class ConsoleLogging
         logging.Services.AddSingleton<ILoggerProvider>(provider => new BatchingConsoleLoggerProvider(
             provider.GetServices<ConsoleFormatter>().First(candidate => candidate.Name == formatter),
             RedirectedOutput ?? Console.OpenStandardOutput()
-        ));
+        )
+        {
+            WritesPriorities = SystemdJournal.ReadsStandardOutput,
+        });
     }
 }

@@ -99,12 +99,13 @@ internal static class FileOwners
         }
 
         var (path, owner) = FindExisting(denied);
-        return new CommandException(
-            ExitCodes.StoreUnavailable,
-            $"The store cannot be opened. Permission denied: {path} belongs to the user {NameOf(owner)}, "
-                + $"but this process runs as {NameOf(LinuxCalls.GetUser())}. "
-                + "Run it as the owner, or change the owner of the store's directories with chown -R."
-        );
+        return FindMountProblem(options, denied)
+            ?? new CommandException(
+                ExitCodes.StoreUnavailable,
+                $"The store cannot be opened. Permission denied: {path} belongs to the user {NameOf(owner)}, "
+                    + $"but this process runs as {NameOf(LinuxCalls.GetUser())}. "
+                    + "Run it as the owner, or change the owner of the store's directories with chown -R."
+            );
     }
 
     /// <summary>Checks that a server may write to its directories. A pool starts as long as one of its disks is writable.</summary>
@@ -130,9 +131,11 @@ internal static class FileOwners
         var (path, owner) = FindExisting(directory);
         var user = LinuxCalls.GetUser().ToString(CultureInfo.InvariantCulture);
         throw await FindDeniedAsync(options, cancellationToken)
+            ?? FindMountProblem(options, directory)
             ?? new CommandException(
                 ExitCodes.StoreUnavailable,
                 $"The store cannot be opened. Permission denied: {path} belongs to the user {NameOf(owner)}, and this process cannot write to it. "
+                    + "If a drive belongs there, mount it first. "
                     + $"Give the store's volume or directories, including {directory}, the owner {user} with chown -R, and let that owner write. "
                     + "In Kubernetes, do that on the volume if its driver ignores fsGroup."
             );
@@ -147,6 +150,16 @@ internal static class FileOwners
                 $"The user {NameOf(LinuxCalls.GetUser())} cannot write to {path}. Check its owner, its mode and the mount."
             );
         }
+    }
+
+    private static CommandException? FindMountProblem(BleepStoreOptions options, string path)
+    {
+        var hasMetadata = options.Cluster is { } cluster
+            ? Directory.Exists(cluster.Directory) && path != cluster.Directory
+            : options.Metadata.IsOnDisk && Path.Exists(options.Metadata.Location) && path != options.Metadata.Directory;
+        return MountProblems.Find(path, hasMetadata) is { } problem
+            ? new CommandException(ExitCodes.StoreUnavailable, $"The store cannot be opened. {problem}")
+            : null;
     }
 
     private static bool IsUnwritable(string directory) =>

@@ -55,7 +55,7 @@ public sealed partial class ProcessFatalErrors : IFatalErrors
 #pragma warning restore RS0030
         }
 
-        Console.Error.WriteLine($"BleepStore is exiting: {text}");
+        Console.Error.WriteLine(SystemdJournal.AsError($"BleepStore is exiting: {text}"));
         if (OperatingSystem.IsWindows())
         {
             WindowsCalls.Exit(ExitCode);

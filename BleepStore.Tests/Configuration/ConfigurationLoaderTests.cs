@@ -435,6 +435,8 @@ public sealed class ConfigurationLoaderTests
     [InlineData("5 GB", 5_000_000_000)]
     [InlineData("1kib", 1024)]
     [InlineData("12B", 12)]
+    [InlineData("1.5GiB", 3L << 29)]
+    [InlineData("0.0001 KB", 1)]
     public void Sizes_may_have_units(string text, long bytes)
     {
         ByteSizes.TryParse(text, out var value).ShouldBeTrue();
@@ -447,7 +449,8 @@ public sealed class ConfigurationLoaderTests
     [InlineData("")]
     [InlineData("MiB")]
     [InlineData("-1")]
-    [InlineData("1.5GB")]
+    [InlineData("1.5")]
+    [InlineData("1,5GB")]
     [InlineData("9223372036854775808")]
     [InlineData("99999999TiB")]
     public void An_invalid_size_is_rejected(string text) => ByteSizes.TryParse(text, out _).ShouldBeFalse();

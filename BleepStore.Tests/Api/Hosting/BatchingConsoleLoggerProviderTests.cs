@@ -12,6 +12,20 @@ public sealed class BatchingConsoleLoggerProviderTests
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]
+    public void A_line_for_the_journal_starts_with_its_priority()
+    {
+        using var output = new MemoryStream();
+        using (var lines = new BatchingConsoleLoggerProvider(new PlainFormatter(), output) { WritesPriorities = true })
+        {
+            Log(lines.CreateLogger("test"), LogLevel.Information, "a");
+            Log(lines.CreateLogger("test"), LogLevel.Warning, "b");
+            Log(lines.CreateLogger("test"), LogLevel.Error, "c");
+        }
+
+        Encoding.UTF8.GetString(output.ToArray()).ShouldBe("<6>a\n<4>b\n<3>c\n");
+    }
+
+    [Fact]
     public async Task Lines_from_many_threads_arrive_intact_and_in_order_per_thread()
     {
         using var output = new MemoryStream();

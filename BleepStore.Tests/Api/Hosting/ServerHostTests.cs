@@ -36,6 +36,26 @@ public sealed class ServerHostTests
         refusal.Message.ShouldBe($"{key} = {port}: 127.0.0.1:{port} is already in use; set {key} to another value.");
     }
 
+    [Theory]
+    [InlineData("server.port")]
+    [InlineData("server.admin_port")]
+    public async Task A_port_in_use_leaves_no_store(string key)
+    {
+        using var taken = new TcpListener(IPAddress.Loopback, 0);
+        taken.Start();
+        using var data = new TemporaryDirectory();
+
+        await Should.ThrowAsync<CommandException>(() =>
+            TestServer.StartAsync(options =>
+            {
+                options.DataDirectory = data.Path;
+                options.Set(key, $"{((IPEndPoint)taken.LocalEndpoint).Port}");
+            })
+        );
+
+        Directory.GetFileSystemEntries(data.Path).ShouldBeEmpty();
+    }
+
     [Fact]
     public async Task A_nonlocal_address_fails_startup()
     {

@@ -40,6 +40,23 @@ public sealed class ServiceTests
     }
 
     [Fact]
+    [Part(Parts.Processes)]
+    public async Task An_unusable_notify_socket_is_a_warning_and_only_the_journal_gets_priorities()
+    {
+        var options = new ServerProcessOptions
+        {
+            Environment = new Dictionary<string, string?> { ["NOTIFY_SOCKET"] = "/nonexistent/notify" },
+            Launcher = ["sh", "-c", "export JOURNAL_STREAM=$(stat -Lc %d:%i /proc/$$/fd/2); exec \"$@\"", "sh"],
+        };
+        await using var server = await ServerProcess.StartAsync(options, Cancelled);
+
+        (await server.StopAsync(Cancelled)).ShouldBe(0);
+
+        server.Log.ToString().ShouldContain("<4>bleepstore: warning: Failed to notify systemd");
+        server.Log.ToString().ShouldNotContain("<6>");
+    }
+
+    [Fact]
     public async Task The_compose_file_uses_valid_settings_and_a_valid_health_check_command()
     {
         var yaml = await File.ReadAllTextAsync(Path.Combine(RepositoryPaths.Root, "deploy", "compose.yaml"), Cancelled);
