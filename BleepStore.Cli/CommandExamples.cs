@@ -142,6 +142,7 @@ internal static class CommandExamples
         "meta export metadata.json",
         "meta import metadata.json --dry-run",
         "import s3://photos --endpoint-url https://minio.example.com",
+        "import --all --from /mnt/minio",
         "import iam iam-export.zip --dry-run",
         "dev --nodes 3",
         "completion bash",

@@ -8,7 +8,9 @@ using BleepStore.Cli.Connection;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Values;
+using BleepStore.Minio.Drives.Responses;
 using BleepStore.Provisioning.Startup;
+using BleepStore.Provisioning.Store;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Transfer.Backups.Targets;
 using BleepStore.Transfer.Import;
@@ -16,7 +18,7 @@ using BleepStore.Transfer.Remote;
 
 namespace BleepStore.Cli.Migration;
 
-/// <summary>The <c>import</c> command, which copies buckets from another S3 server into the running server.</summary>
+/// <summary>The <c>import</c> command, which copies buckets from another S3 server or MinIO's drives into the running server.</summary>
 internal sealed class ImportCommand(CommandBuilder cli)
 {
     private const string Scheme = "s3://";
@@ -39,9 +41,11 @@ internal sealed class ImportCommand(CommandBuilder cli)
         Description = "Target bucket (default: the source bucket's name)",
         HelpName = "BUCKET",
     };
+    private readonly DriveOption _from = new(cli);
     private readonly Option<string?> _endpoint = new("--endpoint-url")
     {
-        Description = "Source server URL (default: from the AWS CLI configuration)",
+        Description =
+            "Source server URL (default: from the AWS CLI configuration). With --from, continues an earlier import from this URL",
         HelpName = "URL",
     };
     private readonly Option<string?> _region = new("--region") { Description = "Source region", HelpName = "REGION" };
@@ -81,6 +85,7 @@ internal sealed class ImportCommand(CommandBuilder cli)
                 _source,
                 _all,
                 _to,
+                _from.Option,
                 _endpoint,
                 _region,
                 _managedIdentity,
@@ -102,6 +107,18 @@ internal sealed class ImportCommand(CommandBuilder cli)
         var verifies = parsed.GetValue(_verify);
         var server = await store.ResolveS3UrlAsync(cancellationToken);
         var options = store.Options;
+        var progress = new ImportProgress(cli.Errors);
+        var drives = _from.Open(parsed, settings.Deletes, progress.WriteLine);
+        if (
+            drives is not null
+            && MinioDataDirectory.HasStore(options)
+            && MinioDataDirectory.FindDanger(options) is { } danger
+        )
+        {
+            throw new ConfigurationException($"Nothing was imported. {danger}");
+        }
+
+        using var driveHandler = drives is null ? null : new DriveHandler(drives);
         using var signals = new StopSignals(cancellationToken);
         using var sourceHandler = new SocketsHttpHandler
         {
@@ -110,8 +127,10 @@ internal sealed class ImportCommand(CommandBuilder cli)
             ConnectTimeout = ConnectTimeout,
         };
         using var targetHandler = store.CreateS3Handler(TextWriter.Null);
-        using var source = Connect(parsed, sourceHandler);
-        if (bucket?.Source == bucket?.Target && IsSameServer(source.Address, server))
+        using var source = driveHandler is null
+            ? Connect(parsed, sourceHandler)
+            : _from.Connect(driveHandler, parsed.GetValue(_endpoint));
+        if (drives is null && bucket?.Source == bucket?.Target && IsSameServer(source.Address, server))
         {
             throw new ConfigurationException(
                 $"The source and the target are the same server, {server}. Check --endpoint-url and --url."
@@ -126,7 +145,6 @@ internal sealed class ImportCommand(CommandBuilder cli)
             targetHandler,
             cli.Time
         );
-        var progress = new ImportProgress(cli.Errors);
         using var run = new ImportRun(source, target, settings, progress, cli.Time);
         try
         {
@@ -158,6 +176,11 @@ internal sealed class ImportCommand(CommandBuilder cli)
             );
         }
 
+        if (drives?.FindChange() is { } change)
+        {
+            progress.Report(ImportCount.Failed, "incomplete", "the drives", change);
+        }
+
         var counts = new JsonObject(
             Enum.GetValues<ImportCount>()
                 .Select(count =>
@@ -187,6 +210,11 @@ internal sealed class ImportCommand(CommandBuilder cli)
     private BucketMapping? ReadBucket(ParseResult parsed)
     {
         var source = parsed.GetValue(_source);
+        if (_from.FindSource(parsed) is { } afterDrives)
+        {
+            source = source is null ? afterDrives : throw new ConfigurationException("Specify only one SOURCE.");
+        }
+
         var to = parsed.GetValue(_to);
         if (parsed.GetValue(_all))
         {

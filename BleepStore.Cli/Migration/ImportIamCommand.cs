@@ -5,7 +5,9 @@ using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
 using BleepStore.Common;
 using BleepStore.Configuration;
+using BleepStore.Minio.Drives;
 using BleepStore.Minio.Import;
+using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Cli.Migration;
@@ -15,10 +17,12 @@ internal sealed class ImportIamCommand(CommandBuilder cli)
 {
     private const int MaxLineLength = 4096;
 
-    private readonly Argument<string> _archive = new("ARCHIVE")
+    private readonly Argument<string?> _archive = new("ARCHIVE")
     {
-        Description = "ZIP file written by 'mc admin cluster iam export'",
+        Description = "ZIP file written by 'mc admin cluster iam export'. Omit it if you use --from",
+        Arity = ArgumentArity.ZeroOrOne,
     };
+    private readonly DriveOption _from = new(cli);
     private readonly Option<string?> _rootUser = new("--root-user")
     {
         Description = "Name of MinIO's root user (default: this server's root access key)",
@@ -46,7 +50,7 @@ internal sealed class ImportIamCommand(CommandBuilder cli)
             cli.CreateAdmin(
                 "iam",
                 "Import MinIO's users, groups, service accounts, access keys and policies.",
-                [_archive, _rootUser, _account, _delete, _dryRun, _json],
+                [_archive, _from.Option, _rootUser, _account, _delete, _dryRun, _json],
                 RunAsync
             )
         );
@@ -63,7 +67,7 @@ internal sealed class ImportIamCommand(CommandBuilder cli)
             : "";
         var accountQuery = parsed.GetValue(_account) is { } account ? "&account=" + Uri.EscapeDataString(account) : "";
         var target = $"{IamImportRoutes.Path}?dry_run={dryRun}&delete={delete}" + rootUserQuery + accountQuery;
-        var body = await ReadAsync(parsed.GetValue(_archive)!, cancellationToken);
+        var body = await ReadAsync(parsed, cancellationToken);
         client.DisableTimeout();
         var json = await client.SendAsync(HttpMethods.Post, target, body, cancellationToken);
         var report = JsonSerializer.Deserialize(json, AdminJson.Default.IamImportReport)!;
@@ -97,7 +101,31 @@ internal sealed class ImportIamCommand(CommandBuilder cli)
         }
     }
 
-    private static async Task<string> ReadAsync(string path, CancellationToken cancellationToken)
+    private async Task<string> ReadAsync(ParseResult parsed, CancellationToken cancellationToken) =>
+        (parsed.GetValue(_archive), _from.Open(parsed, parsed.GetValue(_delete), cli.Errors.WriteLine)) switch
+        {
+            ({ } path, null) => await ReadArchiveAsync(path, cancellationToken),
+            (null, { } drives) when _from.FindSource(parsed) is null => ReadDrives(drives, cancellationToken),
+            _ => throw new ConfigurationException("Specify either ARCHIVE or --from DRIVE."),
+        };
+
+    private static string ReadDrives(MinioDrives drives, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return DriveIdentities.Read(drives, cancellationToken);
+        }
+        catch (InvalidDataException e)
+        {
+            throw new CommandException(
+                ExitCodes.Failure,
+                $"No identity was imported, because a partial import could omit a Deny. {DriveOption.Escape(e.Message)}",
+                e
+            );
+        }
+    }
+
+    private static async Task<string> ReadArchiveAsync(string path, CancellationToken cancellationToken)
     {
         try
         {

@@ -70,12 +70,7 @@ internal sealed class PayloadCipher
         CancellationToken cancellationToken
     )
     {
-        var lastFragment = (payload.Length - HeaderBytes) % (FragmentBytes + TagBytes);
-        if (
-            payload.Length < HeaderBytes + TagBytes
-            || lastFragment is > 0 and < TagBytes
-            || payload[SaltBytes] > Pbkdf2AesGcm
-        )
+        if (!HasWholeFragments(payload) || payload[SaltBytes] > Pbkdf2AesGcm)
         {
             throw AdminErrors.Invalid("The request body is not an encrypted MinIO admin payload.");
         }
@@ -102,6 +97,25 @@ internal sealed class PayloadCipher
             );
         }
     }
+
+    /// <summary>Decrypts AES-GCM fragments whose key is known, as in MinIO's configuration files. Returns null if they are corrupt.</summary>
+    public static byte[]? TryDecrypt(byte[] key, byte[] nonce, ReadOnlySpan<byte> fragments)
+    {
+        byte[] payload = [.. new byte[SaltBytes + 1], .. nonce, .. fragments];
+        try
+        {
+            using var aes = new AesGcm(key, TagBytes);
+            return HasWholeFragments(payload) ? Decrypt(aes.Encrypt, aes.Decrypt, payload) : null;
+        }
+        catch (AuthenticationTagMismatchException)
+        {
+            return null;
+        }
+    }
+
+    private static bool HasWholeFragments(byte[] payload) =>
+        payload.Length >= HeaderBytes + TagBytes
+        && (payload.Length - HeaderBytes) % (FragmentBytes + TagBytes) is 0 or >= TagBytes;
 
     private static byte[] Encrypt(byte[] key, byte[] header, byte[] plaintext)
     {

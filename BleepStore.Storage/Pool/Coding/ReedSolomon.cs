@@ -30,7 +30,8 @@ internal sealed class ReedSolomon
     // One array per output, with one table per input.
     private readonly byte[][] _tables;
 
-    private ReedSolomon(int inputCount, IEnumerable<byte[]> rows)
+    /// <summary>Creates a coder for any matrix, which has a row of coefficients for each output.</summary>
+    public ReedSolomon(int inputCount, IEnumerable<byte[]> rows)
     {
         _inputCount = inputCount;
         _tables = [.. rows.Select(TablesOf)];

@@ -1,0 +1,139 @@
+using BleepStore.Minio.Drives.Formats;
+
+namespace BleepStore.Minio.Drives;
+
+/// <summary>
+/// The drives that share the shards of an object. They vote on each version, because a drive that was offline has outdated files. Missing
+/// drives and unreadable files have no vote.
+/// </summary>
+/// <param name="drives">The drives in the order of <c>format.json</c>, with null for a missing one.</param>
+internal sealed class ErasureSet(Drive?[] drives)
+{
+    public Drive[] Present { get; } = [.. drives.OfType<Drive>()];
+
+    public int Size => drives.Length;
+
+    /// <summary>The number of drives that includes at least one from every majority.</summary>
+    public int Quorum => (drives.Length + 1) / 2;
+
+    /// <summary>Returns the versions in an object's directory. Those that the drives cannot settle have a problem.</summary>
+    public List<DriveVersion> ReadVersions(string directory)
+    {
+        var candidates = new OrderedDictionary<string, List<DriveVersion>>(StringComparer.Ordinal);
+        var faults = new List<string>();
+        foreach (var drive in Present)
+        {
+            try
+            {
+                if (drive.FindMetadata(directory) is var (file, writtenAt))
+                {
+                    var holder = new VersionHolder(drive, Array.IndexOf(drives, drive), writtenAt, default);
+                    AddVotes(candidates, directory, file, holder);
+                }
+            }
+            catch (Exception e) when (Drive.IsFault(e))
+            {
+                faults.Add(drive.ReportFault(directory, e));
+            }
+        }
+
+        var versions = candidates.Values.Select(rivals => Elect(rivals, faults)).OfType<DriveVersion>().ToList();
+        return versions.Count > 0 || IsAbsent(faults.Count) ? versions : [DriveVersion.Unknown(directory, faults[0])];
+    }
+
+    /// <summary>Returns false only if enough drives lack the directory.</summary>
+    public bool MayHave(string directory) => !IsAbsent(Present.Count(drive => MayHave(drive, directory)));
+
+    /// <summary>Scans a directory on every drive. See <see cref="Drive.Scan"/>.</summary>
+    /// <exception cref="InvalidDataException">Too few drives can list it.</exception>
+    public bool Scan(string directory, HashSet<string> subdirectories)
+    {
+        var isObject = false;
+        var faults = new List<string>();
+        foreach (var drive in Present)
+        {
+            try
+            {
+                isObject |= drive.Scan(directory, subdirectories);
+            }
+            catch (Exception e) when (Drive.IsFault(e))
+            {
+                faults.Add(drive.ReportFault(directory, e));
+            }
+        }
+
+        return Present.Length - faults.Count >= Quorum ? isObject : throw new InvalidDataException(faults[0]);
+    }
+
+    private static bool MayHave(Drive drive, string directory)
+    {
+        try
+        {
+            return drive.Find(directory) is not null;
+        }
+        catch (Exception e) when (Drive.IsFault(e))
+        {
+            return true;
+        }
+    }
+
+    private static void AddVotes(
+        OrderedDictionary<string, List<DriveVersion>> candidates,
+        string directory,
+        XlMeta file,
+        VersionHolder holder
+    )
+    {
+        foreach (var version in file.Versions.DistinctBy(version => version.Id))
+        {
+            candidates.TryAdd(version.Id, []);
+            var rivals = candidates[version.Id];
+            if (rivals.Find(rival => rival.Metadata.Matches(version)) is not { } candidate)
+            {
+                candidate = new DriveVersion(directory, version, []);
+                rivals.Add(candidate);
+            }
+
+            candidate.Holders.Add(holder with { Inline = file.Inline.GetValueOrDefault(version.Id) });
+        }
+    }
+
+    private bool IsAbsent(int possibleHolders)
+    {
+        var lacking = Present.Length - possibleHolders;
+        return lacking >= Quorum && lacking > possibleHolders;
+    }
+
+    /// <summary>Chooses among the states of one version. Returns null if the version was deleted, or its write never finished.</summary>
+    private DriveVersion? Elect(List<DriveVersion> rivals, List<string> faults)
+    {
+        var possibleHolders = rivals.Sum(rival => rival.Holders.Count) + faults.Count;
+        if (IsAbsent(possibleHolders))
+        {
+            return null;
+        }
+
+        var best = rivals.MaxBy(rival => rival.Holders.Count)!;
+        return best with { Problem = FindProblem() };
+
+        string? FindProblem()
+        {
+            var votes = best.Holders.Count;
+            var needed = Math.Max(Quorum, best.Metadata.Layout?.DataShards ?? 0);
+            if (votes < needed)
+            {
+                return $"It needs {needed} drives that agree, and has {votes}. {faults.FirstOrDefault()}".TrimEnd();
+            }
+
+            if (Present.Length - possibleHolders == votes || rivals.Count(rival => rival.Holders.Count == votes) > 1)
+            {
+                var roots = string.Join(", ", best.Holders.Select(holder => holder.Drive.Root));
+                return $"Half of the drives ({roots}) disagree with the other half. Omit the outdated drives from --from.";
+            }
+
+            return best.Metadata.Layout is { } layout && layout.ShardByDrive.Length != drives.Length
+                ? $"It has {layout.ShardByDrive.Length} shards, but its erasure set has {drives.Length} drives."
+                : null;
+        }
+    }
+}
