@@ -112,7 +112,13 @@ internal sealed class PolicyChecker(
             IsLock(action) ? null : AclPermission.Write,
             check.Request.Incoming
         );
-        return check.WithRequirement(requirement with { AppliesToNewObject = action != Upload && !IsLock(action) });
+        return check.WithRequirement(
+            requirement with
+            {
+                AppliesToNewObject = action != Upload && !IsLock(action),
+                IsImplied = check.IsMinio && action == Tagging,
+            }
+        );
     }
 
     private static bool HasTags(ILookup<string, string> supplied) =>

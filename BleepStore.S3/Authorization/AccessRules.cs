@@ -49,6 +49,22 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
             : EvaluatePoliciesAsync(request, access, cancellationToken);
     }
 
+    /// <summary>Returns true if the caller has the requirement's alternative action, and no policy denies its main action.</summary>
+    public async ValueTask<bool> AllowsAlternativeAsync(
+        AuthorizationRequest request,
+        CancellationToken cancellationToken
+    )
+    {
+        if (request.Requirement.AlternativeAction is not { } action)
+        {
+            return false;
+        }
+
+        var alternative = request.WithRequirement(request.Requirement with { Action = action });
+        var main = request.WithRequirement(request.Requirement with { IsImplied = true });
+        return await IsAllowedAsync(alternative, cancellationToken) && await IsAllowedAsync(main, cancellationToken);
+    }
+
     /// <summary>Returns true if no policy applies to the request. In that case, only ownership and ACLs need to be checked.</summary>
     public static bool HasNoPolicy(Caller caller, BucketAccess access) =>
         access.Policy is null && caller is not Caller.Account { HasFullAccountAccess: false };
@@ -106,8 +122,19 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
         var verdict = Evaluate(request, access, policies, policyRequest);
         AuthorizationBatch.Charge(request.Request, policyRequest.Evaluation, policies);
         return verdict == AccessVerdict.ObjectMissing
-            ? await IsAllowedAsync(request.WithRequirement(request.Requirement.Listing), cancellationToken)
+            ? await MayLearnOfAbsenceAsync(request, cancellationToken)
             : verdict == AccessVerdict.Allowed;
+    }
+
+    // MinIO also reports a missing object to a caller who could have used it.
+    private async ValueTask<bool> MayLearnOfAbsenceAsync(
+        AuthorizationRequest request,
+        CancellationToken cancellationToken
+    )
+    {
+        var isImplied = request.IsMinio && await IsAllowedAsync(request.WithoutObject(), cancellationToken);
+        var listing = request.Requirement.Listing with { IsImplied = isImplied };
+        return await IsAllowedAsync(request.WithRequirement(listing), cancellationToken);
     }
 
     // Returns true if the bucket policy grants access to the session's own ARN. Session policies do not limit such a grant. They limit only

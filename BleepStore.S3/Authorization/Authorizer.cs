@@ -277,7 +277,10 @@ internal sealed class Authorizer(
             return null;
         }
 
-        if (!await rules.IsAllowedAsync(check, cancellationToken))
+        if (
+            !await rules.IsAllowedAsync(check, cancellationToken)
+            && !await rules.AllowsAlternativeAsync(check, cancellationToken)
+        )
         {
             return await explainer.DenyAsync(check, cancellationToken);
         }
@@ -309,6 +312,7 @@ internal sealed class Authorizer(
                 {
                     Action = action,
                     AppliesToNewObject = true,
+                    IsImplied = check.IsMinio && MinioHeaderPermissions.IsImplied(header, value),
                 }
             );
             if (await RequireAsync(additional, cancellationToken) is { } denial)

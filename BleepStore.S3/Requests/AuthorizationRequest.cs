@@ -30,6 +30,16 @@ internal readonly record struct AuthorizationRequest(
 
     public bool IsObjectMissing => Requirement.Resource == S3Resource.Object && Object is null;
 
+    public bool IsMinio => Request.Incoming.Dialect.IsMinio;
+
+    /// <summary>Returns the same permission on an untagged object that the bucket's owner owns, and that grants nothing in its ACL.</summary>
+    public AuthorizationRequest WithoutObject() =>
+        this with
+        {
+            Object = null,
+            Requirement = Requirement with { Resource = S3Resource.Bucket, Permission = null },
+        };
+
     public AuthorizationRequest WithRequirement(AccessRequirement requirement) =>
         this with
         {

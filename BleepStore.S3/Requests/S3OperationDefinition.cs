@@ -227,6 +227,9 @@ internal sealed record AccessRequirement(
     /// <summary>True if another permission of the request includes this one, so that only an explicit deny withholds it.</summary>
     public bool IsImplied { get; init; }
 
+    /// <summary>A narrower action that is also sufficient, unless <see cref="Action"/> is explicitly denied.</summary>
+    public string? AlternativeAction { get; init; }
+
     /// <summary>The multipart upload whose settings policy conditions test instead of the request's headers, or null.</summary>
     public string? UploadId { get; init; }
 

@@ -39,14 +39,6 @@ internal sealed class AccessExplainer(IPrincipalPolicies principals, StoreRegion
         CancellationToken cancellationToken
     ) => Explain(check, await FindPoliciesAsync(check.Caller, cancellationToken), context);
 
-    /// <summary>Returns the same permission on an untagged object that the bucket's owner owns, and that grants nothing in its ACL.</summary>
-    private static AuthorizationRequest WithoutObject(AuthorizationRequest check) =>
-        check with
-        {
-            Object = null,
-            Requirement = check.Requirement with { Resource = S3Resource.Bucket, Permission = null },
-        };
-
     private async ValueTask<PrincipalPolicies?> FindPoliciesAsync(Caller caller, CancellationToken cancellationToken) =>
         caller is Caller.Account { HasFullAccountAccess: false } user
             ? await principals.FindNamedAsync(user, cancellationToken)
@@ -57,7 +49,7 @@ internal sealed class AccessExplainer(IPrincipalPolicies principals, StoreRegion
     private S3Error DenyWithoutObject(AuthorizationRequest check, PrincipalPolicies? policies)
     {
         var context = new ConditionContext();
-        var objectless = WithoutObject(check);
+        var objectless = check.WithoutObject();
         var explanation = Explain(objectless, policies, context);
         var readsTag = context.Read.Keys.Any(key => key.StartsWith("s3:existingobjecttag/", StringComparison.Ordinal));
         if (!explanation.IsAllowed && !readsTag)
@@ -89,8 +81,9 @@ internal sealed class AccessExplainer(IPrincipalPolicies principals, StoreRegion
         ConditionContext context
     )
     {
-        var action = Explain(WithoutObject(check), policies, context);
-        var listing = Explain(check.WithRequirement(check.Requirement.Listing), policies, context);
+        var action = Explain(check.WithoutObject(), policies, context);
+        var required = check.Requirement.Listing with { IsImplied = check.IsMinio && action.IsAllowed };
+        var listing = Explain(check.WithRequirement(required), policies, context);
         if (listing.IsAllowed)
         {
             return action with { Cause = $"{action.Cause} The object does not exist, so a request gets 404." };

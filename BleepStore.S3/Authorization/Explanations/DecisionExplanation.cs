@@ -57,6 +57,11 @@ internal sealed class DecisionExplanation(
 
     private string DescribeGrant()
     {
+        if (check.Requirement.IsImplied)
+        {
+            return $"Another permission of the request includes {Subject}, and no policy denies it.";
+        }
+
         var finder = new StatementFinder(request);
         var identity = finder.FindMatch(policies?.Identity ?? [], PolicyEffect.Allow);
         if (

@@ -13,7 +13,15 @@ internal sealed class HeadBucket : IS3Operation
             Summary = "Checks that a bucket exists and that the caller can access it.",
             OptionalHeaders = ["x-amz-expected-bucket-owner"],
             Errors = [S3Errors.NoSuchBucket],
-            Requirements = request => [AccessRequirement.OnBucket("s3:ListBucket", AclPermission.Read, request)],
+
+            // S3 requires the permission to list the whole bucket, which a key for one folder must not have (ADR 88).
+            Requirements = request =>
+                [
+                    AccessRequirement.OnBucket("s3:ListBucket", AclPermission.Read, request) with
+                    {
+                        AlternativeAction = "s3:HeadBucket",
+                    },
+                ],
         };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken) =>

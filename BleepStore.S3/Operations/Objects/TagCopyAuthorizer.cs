@@ -18,15 +18,19 @@ internal sealed class TagCopyAuthorizer(Authorizer authorizer)
 
     private async ValueTask<S3Error?> RequireReadAndSetAsync(S3Request request, CancellationToken cancellationToken)
     {
+        // On MinIO, the permission to copy an object includes its tags.
+        var isImplied = request.Incoming.Dialect.IsMinio;
         var source = CopySource.GetRequirement(request.Incoming);
         var read = source with
         {
             Action = source.VersionId is null ? "s3:GetObjectTagging" : "s3:GetObjectVersionTagging",
             Permission = null,
+            IsImplied = isImplied,
         };
         var set = AccessRequirement.OnKey("s3:PutObjectTagging", permission: null, request.Incoming) with
         {
             AppliesToNewObject = true,
+            IsImplied = isImplied,
         };
         var denial = await authorizer.RequireOnSourceAsync(request, read, cancellationToken)
             ?? await authorizer.RequireAsync(request, set, request.Bucket, cancellationToken);

@@ -29,6 +29,7 @@ public sealed class MinioDifferentialTests(ITestOutputHelper output)
         await using var ours = await TestServer.StartAsync(options =>
             options
                 .Set("server.compatibility", "minio")
+                .Set("server.admin_port", "0")
                 .Set("auth.access_key", MinioServer.AccessKey)
                 .Set("auth.secret_key", MinioServer.SecretKey)
         );
@@ -65,6 +66,12 @@ public sealed class MinioDifferentialTests(ITestOutputHelper output)
                     );
                 }
             );
+        }
+
+        await UserRequests.CreateUsersAsync(minio, ours);
+        foreach (var step in UserRequests.Steps())
+        {
+            await RunAsync(servers, first, [step]);
         }
 
         // A short run does not reach every row.

@@ -108,6 +108,9 @@ internal sealed class ServerPair(Uri minio, Uri ours) : IDisposable
 
         switch (step.Case)
         {
+            case var _ when step.User is { } user:
+                new TestSigner(user, TestIamArchive.SecretOf(user), "us-east-1").SignHeader(request, now);
+                break;
             case var _ when step.IsPresigned:
                 var names = step.Headers.Select(header => header.Name.ToLowerInvariant());
                 Signer.Presign(

@@ -14,6 +14,9 @@ internal sealed record Step(string Operation, string Method, string Target)
 
     public bool IsAnonymous { get; init; }
 
+    /// <summary>The IAM user who signs the request, or null for the root user.</summary>
+    public string? User { get; init; }
+
     /// <summary>Whether the request is a presigned URL, whose signature covers its <c>x-amz-</c> headers.</summary>
     public bool IsPresigned { get; init; }
 
@@ -24,7 +27,9 @@ internal sealed record Step(string Operation, string Method, string Target)
     public Action<ResponsePair>? OnSuccess { get; init; }
 
     /// <summary>The name by which the manual's table refers to the request.</summary>
-    public string Label => $"{Operation}: {(IsAnonymous ? "anonymous " : "")}{Case}";
+    public string Label => $"{Operation}: {(IsAnonymous ? "anonymous " : "")}{Case}{Sender}";
+
+    private string Sender => User is null ? "" : $" by {User}";
 
     public Step Query(string name, string query) =>
         this with
