@@ -2,6 +2,8 @@ using System.Collections.Frozen;
 using System.IO.Compression;
 using System.Reflection;
 using System.Security.Cryptography;
+using System.Text;
+using BleepStore.S3.Rules.Policies;
 
 namespace BleepStore.WebConsole;
 
@@ -16,6 +18,7 @@ internal sealed class ConsoleFiles
 {
     private const string Prefix = "console/";
     private const string PagePrefix = "pages/";
+    private const string KeyActions = "generated/key-actions.js";
 
     private readonly Lazy<FrozenDictionary<string, ConsoleFile>> _files = new(Load);
 
@@ -33,20 +36,30 @@ internal sealed class ConsoleFiles
     private static FrozenDictionary<string, ConsoleFile> Load()
     {
         var assembly = typeof(ConsoleFiles).Assembly;
-        return assembly
+        var files = assembly
             .GetManifestResourceNames()
             .Where(name => name.StartsWith(Prefix, StringComparison.Ordinal))
-            .ToFrozenDictionary(
+            .ToDictionary(
                 name => name[Prefix.Length..].Replace('\\', '/'),
                 name => Read(assembly, name),
                 StringComparer.Ordinal
             );
+        using var actions = new MemoryStream(
+            Encoding.UTF8.GetBytes($"export default {BucketKeyPolicy.FormatLists()};")
+        );
+        files[KeyActions] = Compress(KeyActions, actions);
+        return files.ToFrozenDictionary(StringComparer.Ordinal);
     }
 
     private static ConsoleFile Read(Assembly assembly, string name)
     {
+        using var input = assembly.GetManifestResourceStream(name)!;
+        return Compress(name, input);
+    }
+
+    private static ConsoleFile Compress(string name, Stream input)
+    {
         using var output = new MemoryStream();
-        using (var input = assembly.GetManifestResourceStream(name)!)
         using (var gzip = new GZipStream(output, CompressionLevel.Optimal, leaveOpen: true))
         {
             input.CopyTo(gzip);

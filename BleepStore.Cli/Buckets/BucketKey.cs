@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using BleepStore.S3.Rules.Policies;
 
 namespace BleepStore.Cli.Buckets;
 
@@ -26,41 +27,16 @@ internal sealed partial record BucketKey(string Name, string Access, string Pref
     /// <summary>Returns the policy of the key's user. The console builds the same policy in <c>panels/policies.js</c>.</summary>
     public string CreatePolicy()
     {
-        var bucket = $"arn:aws:s3:::{Name}";
-        var folder = EscapeWildcards(Prefix);
-        var writes = Access == "write";
-        string[] reading = ["s3:GetObject", "s3:GetObjectVersion", "s3:GetObjectTagging"];
-        string[] writing =
-        [
-            "s3:PutObject",
-            "s3:PutObjectTagging",
-            "s3:DeleteObject",
-            "s3:AbortMultipartUpload",
-            "s3:ListMultipartUploadParts",
-        ];
-        string[] createBucket = writes ? ["s3:CreateBucket"] : [];
-        string[] listUploads = writes ? ["s3:ListBucketMultipartUploads"] : [];
-        string[] objectActions = writes ? [.. reading, .. writing] : reading;
-        var expiry = ExpiresAt is { } end
-            ? Statement("Deny", "*", ["*"], ("DateGreaterThan", "aws:CurrentTime", Format(end)))
-            : null;
-        JsonNode?[] statements =
-        [
-            // rclone calls CreateBucket before it uploads.
-            Statement("Allow", bucket, ["s3:GetBucketLocation", "s3:GetBucketVersioning", .. createBucket]),
-            Statement(
-                "Allow",
-                bucket,
-                ["s3:ListBucket", "s3:ListBucketVersions", .. listUploads],
-                Prefix.Length == 0 ? null : ("StringLike", "s3:prefix", folder + "*")
-            ),
-            Statement("Allow", $"{bucket}/{folder}*", objectActions),
-            expiry,
-        ];
+        var statements = BucketKeyPolicy.CreateStatements([Name], writes: Access == "write", EscapeWildcards(Prefix));
+        if (ExpiresAt is { } end)
+        {
+            statements = statements.Append(DenyAfter(end));
+        }
+
         return new JsonObject
         {
             ["Version"] = "2012-10-17",
-            ["Statement"] = new JsonArray([.. statements.Where(item => item is not null)]),
+            ["Statement"] = new JsonArray([.. statements]),
         }.ToJsonString();
     }
 
@@ -83,26 +59,17 @@ internal sealed partial record BucketKey(string Name, string Access, string Pref
             # boto3:    boto3.client("s3", endpoint_url=os.environ["AWS_ENDPOINT_URL"], region_name=os.environ["AWS_REGION"])
             """;
 
-    private static JsonObject Statement(
-        string effect,
-        string resource,
-        string[] actions,
-        (string Operator, string Key, string Value)? condition = null
-    )
-    {
-        var statement = new JsonObject
+    private static JsonObject DenyAfter(DateTimeOffset end) =>
+        new()
         {
-            ["Effect"] = effect,
-            ["Action"] = new JsonArray([.. actions.Select(action => JsonValue.Create(action))]),
-            ["Resource"] = resource,
+            ["Effect"] = "Deny",
+            ["Action"] = new JsonArray(JsonValue.Create("*")),
+            ["Resource"] = "*",
+            ["Condition"] = new JsonObject
+            {
+                ["DateGreaterThan"] = new JsonObject { ["aws:CurrentTime"] = Format(end) },
+            },
         };
-        if (condition is var (comparison, key, value))
-        {
-            statement["Condition"] = new JsonObject { [comparison] = new JsonObject { [key] = value } };
-        }
-
-        return statement;
-    }
 
     private static string Format(DateTimeOffset time) =>
         time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);

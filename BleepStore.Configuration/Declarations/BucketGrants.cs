@@ -1,36 +1,14 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using BleepStore.Configuration.Reading;
+using BleepStore.S3.Rules.Policies;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Configuration.Declarations;
 
-/// <summary>Converts the shorthand <c>buckets: {photos: write}</c> to the policy that the Helm chart writes for it.</summary>
+/// <summary>Converts the shorthand <c>buckets: {photos: write}</c> to a policy.</summary>
 internal static class BucketGrants
 {
-    private static readonly string[] Reading =
-    [
-        "s3:GetBucketLocation",
-        "s3:GetBucketVersioning",
-        "s3:ListBucket",
-        "s3:ListBucketVersions",
-        "s3:GetObject",
-        "s3:GetObjectVersion",
-        "s3:GetObjectTagging",
-    ];
-
-    private static readonly string[] Writing =
-    [
-        .. Reading,
-        "s3:CreateBucket",
-        "s3:ListBucketMultipartUploads",
-        "s3:PutObject",
-        "s3:PutObjectTagging",
-        "s3:DeleteObject",
-        "s3:AbortMultipartUpload",
-        "s3:ListMultipartUploadParts",
-    ];
-
     /// <summary>Returns the policy, or none if the setting is absent, empty or invalid.</summary>
     public static string[] ReadPolicy(SettingReader settings, string key)
     {
@@ -43,7 +21,7 @@ internal static class BucketGrants
         {
             var grants = Parse(DeclaredKeys.NamesFile(text) ? settings.ReadFile(text) : text);
             var statements = new JsonArray([
-                .. grants.OrderBy(grant => grant.Key, StringComparer.Ordinal).Select(ToStatement),
+                .. grants.OrderBy(grant => grant.Key, StringComparer.Ordinal).SelectMany(ToStatements),
             ]);
             return grants.Count == 0
                 ? []
@@ -88,18 +66,6 @@ internal static class BucketGrants
             );
     }
 
-    private static JsonNode ToStatement(IGrouping<string, string> buckets) =>
-        new JsonObject
-        {
-            ["Action"] = ToArray(buckets.Key == "write" ? Writing : Reading),
-            ["Effect"] = "Allow",
-            ["Resource"] = ToArray(
-                buckets
-                    .Order(StringComparer.Ordinal)
-                    .SelectMany(name => new[] { $"arn:aws:s3:::{name}", $"arn:aws:s3:::{name}/*" })
-            ),
-        };
-
-    private static JsonArray ToArray(IEnumerable<string> values) =>
-        new([.. values.Select(value => JsonValue.Create(value))]);
+    private static IEnumerable<JsonObject> ToStatements(IGrouping<string, string> buckets) =>
+        BucketKeyPolicy.CreateStatements(buckets.Order(StringComparer.Ordinal), writes: buckets.Key == "write");
 }

@@ -165,7 +165,7 @@ public sealed class FileFormTests
             .Read(file.Path, Variables)
             .Settings.ToDictionary(each => each.Key.Replace('.', ':'), each => new SourcedValue(each.Value, ""));
 
-        options.Auth.Users[0].Policies[1].ShouldMatch(@"Tagging""\][^\]]*my\.logs/\*""\].*s3:PutObject.*photos/\*");
+        options.Auth.Users[0].Policies[1].ShouldMatch(@"Tagging""\][^\]]*my\.logs/\*"".*s3:PutObject.*photos/\*");
         ConfigurationLoader
             .ReplaceDeclared(options, sent)
             .Auth.Users[0]

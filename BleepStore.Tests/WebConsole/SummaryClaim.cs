@@ -52,6 +52,7 @@ internal sealed class SummaryClaim
     {
         ["read files"] = "s3:GetObject",
         ["read versions"] = "s3:GetObjectVersion",
+        ["read the ACLs of files"] = "s3:GetObjectAcl",
         ["write files"] = "s3:PutObject",
         ["delete files"] = "s3:DeleteObject",
         ["permanently delete versions"] = "s3:DeleteObjectVersion",

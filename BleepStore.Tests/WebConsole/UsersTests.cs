@@ -122,7 +122,31 @@ public sealed class UsersTests(ConsoleFixture bed) : ConsoleTest(bed)
         await ReadKeyAsync();
 
         // rclone calls CreateBucket before it uploads.
-        await Page.GetByText("list upload parts and create buckets.").WaitForAsync();
+        await Page.GetByText("view the lock settings and create buckets.").WaitForAsync();
+    }
+
+    [Fact]
+    public async Task Grants_beyond_the_quota_for_inline_policies_become_managed_policies()
+    {
+        string[] buckets = [Bucket + "-1", Bucket + "-2", Bucket + "-3"];
+        foreach (var bucket in buckets)
+            await S3.PutBucketAsync(bucket, Cancelled);
+        await SignInAsync("#/users/");
+        await Button("New user").First.ClickAsync();
+        await Dialog.GetByLabel("Name").FillAsync(Name);
+        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Create user" }).ClickAsync();
+        await ReadKeyAsync();
+
+        foreach (var bucket in buckets)
+        {
+            await Page.GetByRole(AriaRole.Button, new() { Name = "Grant permissions" }).ClickAsync();
+            await Dialog.GetByLabel("Access level").SelectOptionAsync("Read, write and delete files");
+            await Dialog.GetByLabel("Bucket").SelectOptionAsync(bucket);
+            await Dialog.GetByRole(AriaRole.Button, new() { Name = "Grant" }).ClickAsync();
+            await Page.GetByText($"change-{bucket}").First.WaitForAsync();
+        }
+
+        await Page.GetByRole(AriaRole.Link, new() { Name = $"{Name}-change-{buckets[^1]}" }).WaitForAsync();
     }
 
     [Fact]

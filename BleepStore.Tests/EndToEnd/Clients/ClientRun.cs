@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Text.Json.Nodes;
+using BleepStore.Api.CommandLine;
 using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.EndToEnd.Clients;
@@ -97,6 +99,26 @@ internal sealed class ClientRun : IAsyncDisposable
                 && !line.Contains(" status=501", StringComparison.Ordinal)
             ),
         ];
+
+    /// <summary>Gives later steps a new write key for the bucket, and its folder as <c>PREFIX</c>.</summary>
+    public async Task UseBucketKeyAsync(string prefix)
+    {
+        Assert.SkipWhen(_endpoint.Server is null, "Cannot create a key on the external server.");
+        await using var output = new StringWriter();
+        await using var errors = new StringWriter();
+        string[] create = ["bucket", "create", _environment["BUCKET"], "--key", "write", "--json"];
+        string[] limit = prefix.Length == 0 ? [] : ["--prefix", prefix];
+        string[] line = [.. create, .. limit, "--url", _endpoint.Server!.AdminUrl!.AbsoluteUri];
+        (await CommandLineApp.RunAsync(line, new Dictionary<string, string>(), output, errors)).ShouldBe(
+            0,
+            errors.ToString()
+        );
+
+        var key = JsonNode.Parse(output.ToString())!;
+        Set("AWS_ACCESS_KEY_ID", (string)key["access_key"]!);
+        Set("AWS_SECRET_ACCESS_KEY", (string)key["secret_key"]!);
+        Set("PREFIX", prefix);
+    }
 
     /// <summary>Adds a variable that later steps see.</summary>
     public void Set(string name, string value) => _environment[name] = value;

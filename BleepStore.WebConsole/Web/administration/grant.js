@@ -1,23 +1,17 @@
 // A form that grants common permissions without requiring a policy document.
+import keyActions from '../generated/key-actions.js';
 import { h } from '../lib/dom.js';
 import { field, select } from '../lib/forms.js';
-import { policyText, READ_FILES, WRITE_FILES } from '../panels/policies.js';
+import { text } from '../lib/xml.js';
+import { policyText } from '../panels/policies.js';
 import { saveInlinePolicy } from './iam.js';
 
 const ALL = '*',
   ADMINISTRATOR = 'arn:aws:iam::aws:policy/AdministratorAccess';
-const READ = ['s3:ListBucket', 's3:GetObject'],
-  CHANGE = [
-    's3:ListBucket',
-    's3:ListBucketVersions',
-    's3:ListBucketMultipartUploads',
-    's3:GetBucketLocation',
-    's3:GetBucketVersioning',
-    ...READ_FILES,
-    ...WRITE_FILES,
-  ];
-// rclone calls CreateBucket before it uploads.
-const deeds = { read: READ, change: [...CHANGE, 's3:CreateBucket'] };
+const deeds = {
+  read: ['s3:ListBucket', 's3:GetObject'],
+  change: [...keyActions.write.listing, ...keyActions.write.files, ...keyActions.write.bucket],
+};
 
 /** Returns the form fields and a function that applies them to a user, group or role. `none` labels the option for no access. */
 export async function granting(s3, none) {
@@ -57,10 +51,16 @@ export async function granting(s3, none) {
       ]);
       const policy = `${deed.value}-${bucket === ALL ? 'all' : bucket}`;
 
-      // An earlier grant of the same name may have been edited since.
-      return isNew
-        ? iam(`Put${kind.word}Policy`, { ...who, PolicyName: policy, PolicyDocument: document })
-        : saveInlinePolicy(iam, kind, name, policy, undefined, document);
+      if (isNew) return iam(`Put${kind.word}Policy`, { ...who, PolicyName: policy, PolicyDocument: document });
+      try {
+        // An earlier grant of the same name may have been edited since.
+        return await saveInlinePolicy(iam, kind, name, policy, undefined, document);
+      } catch (e) {
+        if (e.code !== 'LimitExceeded') throw e;
+        // IAM's quota for a user's inline policies holds only two write grants.
+        const created = await iam('CreatePolicy', { PolicyName: `${name}-${policy}`, PolicyDocument: document });
+        return iam(`Attach${kind.word}Policy`, { ...who, PolicyArn: text(created, 'Arn') });
+      }
     },
   };
 }

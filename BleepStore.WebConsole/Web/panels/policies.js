@@ -1,4 +1,5 @@
 // Client-side validation and templates for policies.
+import keyActions from '../generated/key-actions.js'; // The server generates it from BucketKeyPolicy.
 import { h } from '../lib/dom.js';
 import { saying } from './editor.js';
 import { isObject, several, summarize } from './policy-summary.js';
@@ -100,34 +101,27 @@ export const policyText = statements => JSON.stringify({ Version: '2012-10-17', 
 /** Escapes the characters that a policy would read as wildcards or variables. */
 export const literal = text => text.replace(/[*?$]/g, '$${$&}');
 
-export const READ_FILES = ['s3:GetObject', 's3:GetObjectVersion', 's3:GetObjectTagging'];
-export const WRITE_FILES = [
-  's3:PutObject',
-  's3:PutObjectTagging',
-  's3:DeleteObject',
-  's3:AbortMultipartUpload',
-  's3:ListMultipartUploadParts',
-];
-
 /** Returns the statements for one bucket or folder. "bleepstore bucket create --key" builds the same policy. */
 export function bucketStatements(bucket, { writes, prefix = '', expires }) {
   const whole = `arn:aws:s3:::${bucket}`,
     folder = literal(prefix),
-    also = (...actions) => (writes ? actions : []);
+    files = `${whole}/${folder}*`,
+    actions = writes ? keyActions.write : keyActions.read;
   return [
-    // rclone calls CreateBucket before it uploads.
+    { Effect: 'Allow', Action: actions.bucket, Resource: whole },
     {
       Effect: 'Allow',
-      Action: ['s3:GetBucketLocation', 's3:GetBucketVersioning', ...also('s3:CreateBucket')],
-      Resource: whole,
-    },
-    {
-      Effect: 'Allow',
-      Action: ['s3:ListBucket', 's3:ListBucketVersions', ...also('s3:ListBucketMultipartUploads')],
+      Action: actions.listing,
       Resource: whole,
       ...(prefix && { Condition: { StringLike: { 's3:prefix': `${folder}*` } } }),
     },
-    { Effect: 'Allow', Action: [...READ_FILES, ...also(...WRITE_FILES)], Resource: `${whole}/${folder}*` },
+    { Effect: 'Allow', Action: actions.files, Resource: files },
+    writes && {
+      Effect: 'Allow',
+      Action: ['s3:PutObjectAcl'],
+      Resource: files,
+      Condition: { StringEquals: { 's3:x-amz-acl': keyActions.privateAcls } },
+    },
     expires && {
       Effect: 'Deny',
       Action: '*',
@@ -170,7 +164,7 @@ export const bucketExamples = (bucket, account) => {
         {
           Effect: 'Allow',
           Principal: { AWS: user },
-          Action: ['s3:ListBucket', ...READ_FILES, ...WRITE_FILES],
+          Action: ['s3:ListBucket', ...keyActions.write.files],
           Resource: [whole, files],
         },
       ]),
@@ -224,7 +218,7 @@ export const identityExamples = () => {
           Resource: whole,
           Condition: { StringLike: { 's3:prefix': '${aws:username}/*' } },
         },
-        { Effect: 'Allow', Action: [...READ_FILES, ...WRITE_FILES], Resource: `${whole}/\${aws:username}/*` },
+        { Effect: 'Allow', Action: keyActions.write.files, Resource: `${whole}/\${aws:username}/*` },
       ]),
     ],
     ['Read everything', policyText([{ Effect: 'Allow', Action: ['s3:Get*', 's3:List*'], Resource: '*' }])],

@@ -21,7 +21,7 @@ const BUCKET_ACTIONS = `
   PutBucketVersioning PutBucketWebsite PutEncryptionConfiguration PutIntelligentTieringConfiguration
   PutInventoryConfiguration PutLifecycleConfiguration PutMetricsConfiguration PutReplicationConfiguration
   UpdateBucketMetadataInventoryTableConfiguration UpdateBucketMetadataJournalTableConfiguration ListTagsForResource
-  TagResource UntagResource ForceDeleteBucket ListenBucketNotification`;
+  TagResource UntagResource ForceDeleteBucket HeadBucket ListenBucketNotification`;
 const ACCOUNT_ACTIONS = `
   CreateAccessPoint CreateJob DeleteAccessPoint GetAccountPublicAccessBlock ListAccessPoints ListAllMyBuckets ListJobs
   PutAccountPublicAccessBlock DescribeJob ListenNotification`;

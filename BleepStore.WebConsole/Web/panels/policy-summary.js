@@ -17,6 +17,19 @@ const DEEDS = {
   's3:ListMultipartUploadParts': 'list upload parts',
   's3:PutObjectTagging': 'tag files',
   's3:GetObjectTagging': 'read the tags of files',
+  's3:DeleteObjectTagging': 'untag files',
+  's3:GetObjectVersionTagging': 'read the tags of versions',
+  's3:PutObjectVersionTagging': 'tag versions',
+  's3:DeleteObjectVersionTagging': 'untag versions',
+  's3:GetObjectAcl': 'read the ACLs of files',
+  's3:GetObjectVersionAcl': 'read the ACLs of versions',
+  's3:GetObjectAttributes': 'read the attributes of files',
+  's3:GetObjectVersionAttributes': 'read the attributes of versions',
+  's3:GetObjectRetention': 'view retention periods',
+  's3:GetObjectLegalHold': 'view legal holds',
+  's3:RestoreObject': 'restore archived files',
+  's3:GetBucketObjectLockConfiguration': 'view the lock settings',
+  's3:HeadBucket': 'check access',
 };
 
 // These read wrongly with the name of a bucket after them.
@@ -29,6 +42,9 @@ const VERSION_ACTIONS = {
   's3:ListBucket': 's3:ListBucketVersions',
   's3:PutObjectTagging': 's3:PutObjectVersionTagging',
   's3:GetObjectTagging': 's3:GetObjectVersionTagging',
+  's3:DeleteObjectTagging': 's3:DeleteObjectVersionTagging',
+  's3:GetObjectAcl': 's3:GetObjectVersionAcl',
+  's3:GetObjectAttributes': 's3:GetObjectVersionAttributes',
 };
 const NEEDS = {
   file: `files, such as "${S3_ARN}BUCKET/*"`,

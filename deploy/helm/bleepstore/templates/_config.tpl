@@ -70,28 +70,9 @@
 
 {{/* Converts an entry of "users" to an entry of auth.users. Its ID is the name, so that the user survives a change of its access key. */}}
 {{- define "bleepstore.user" -}}
-{{- $user := omit . "name" "existingSecret" "accessKeyKey" "secretKeyKey" "buckets" -}}
+{{- $user := omit . "name" "existingSecret" "accessKeyKey" "secretKeyKey" -}}
 {{- $_ := merge $user (dict "id" .name "display_name" .name "account" "${BLEEPSTORE__AUTH__ACCESS_KEY}") -}}
 {{- $_ := set $user "access_key_file" (printf "/app/secrets/%s/%s" .existingSecret (.accessKeyKey | default "access-key")) -}}
 {{- $_ := set $user "secret_key_file" (printf "/app/secrets/%s/%s" .existingSecret (.secretKeyKey | default "secret-key")) -}}
-{{- /* The same permissions as those of "bleepstore bucket create --key". */ -}}
-{{- $read := list "s3:GetBucketLocation" "s3:GetBucketVersioning" "s3:ListBucket" "s3:ListBucketVersions" "s3:GetObject" "s3:GetObjectVersion" "s3:GetObjectTagging" -}}
-{{- $write := list "s3:CreateBucket" "s3:ListBucketMultipartUploads" "s3:PutObject" "s3:PutObjectTagging" "s3:DeleteObject" "s3:AbortMultipartUpload" "s3:ListMultipartUploadParts" -}}
-{{- $statements := list -}}
-{{- range $access, $actions := dict "read" $read "write" (concat $read $write) -}}
-  {{- $resources := list -}}
-  {{- range $bucket, $granted := $.buckets -}}
-    {{- if eq $granted $access -}}
-      {{- $resources = concat $resources (list (printf "arn:aws:s3:::%s" $bucket) (printf "arn:aws:s3:::%s/*" $bucket)) -}}
-    {{- end -}}
-  {{- end -}}
-  {{- with $resources -}}
-    {{- $statements = append $statements (dict "Effect" "Allow" "Action" $actions "Resource" .) -}}
-  {{- end -}}
-{{- end -}}
-{{- with $statements -}}
-  {{- $policies := $user.policies | default list -}}
-  {{- $_ := set $user "policies" (append (kindIs "slice" $policies | ternary $policies (list $policies)) (dict "Version" "2012-10-17" "Statement" .)) -}}
-{{- end -}}
 {{ toJson $user }}
 {{- end }}
