@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
 using BleepStore.Cli.Security;
@@ -36,79 +35,70 @@ internal sealed class AdminCommands(CommandBuilder cli)
         var group = Required("GROUP", "Group name");
         return new Command("user", "Manage IAM users on a running server.")
         {
-            List("list", "List the users in an account.", "/admin/users", "users", "next_after", _account),
+            List("list", "List the users in an account.", IdentityRoutes.ListUsers, _account),
             Request(
                 "create",
                 "Create a user. A new user has no permissions by default; grant permissions with a policy.",
-                HttpMethods.Post,
-                _ => "/admin/users",
-                parsed => NewIdentityJson(parsed.GetValue(name)!, parsed.GetValue(path) ?? "/"),
+                parsed =>
+                    IdentityDefinitions.Users.Create.Call(new(parsed.GetValue(name)!, parsed.GetValue(path) ?? "/")),
                 name,
                 path
             ),
-            Request(
-                "show",
-                "Show a user.",
-                HttpMethods.Get,
-                parsed => $"/admin/users/{Escape(parsed, name)}",
-                null,
-                name
-            ),
+            Request("show", "Show a user.", parsed => IdentityDefinitions.Users.Get.Call(parsed.GetValue(name)), name),
             Request(
                 "delete",
                 "Delete a user.",
-                HttpMethods.Delete,
-                parsed => $"/admin/users/{Escape(parsed, name)}?force={(parsed.GetValue(force) ? "true" : "false")}",
-                null,
+                parsed =>
+                    IdentityDefinitions.Users.Delete.Call(parsed.GetValue(name)).With("force", parsed.GetValue(force)),
                 name,
                 force
             ),
             StatusRequest(
                 "disable",
                 "Disable a user. The user's keys and sessions stop working.",
-                "users",
+                IdentityDefinitions.Users,
                 name,
                 isActive: false
             ),
-            StatusRequest("enable", "Enable a user.", "users", name, isActive: true),
+            StatusRequest("enable", "Enable a user.", IdentityDefinitions.Users, name, isActive: true),
             new Command("key", "Manage a user's access keys.")
             {
                 Request(
                     "create",
                     "Create an access key. The secret is shown only once.",
-                    HttpMethods.Post,
-                    parsed => $"/admin/users/{Escape(parsed, name)}/keys",
-                    null,
+                    parsed => IdentityRoutes.CreateUserKey.Call(parsed.GetValue(name)),
                     name
                 ),
                 Request(
                     "list",
                     "List a user's access keys.",
-                    HttpMethods.Get,
-                    parsed => $"/admin/users/{Escape(parsed, name)}/keys",
-                    null,
+                    parsed => IdentityRoutes.ListUserKeys.Call(parsed.GetValue(name)),
                     name
                 ),
-                AccessKeyRequest("delete", "Delete an access key.", HttpMethods.Delete, "", body: null),
-                AccessKeyRequest(
-                    "disable",
-                    "Disable an access key immediately.",
-                    HttpMethods.Put,
-                    "/status",
-                    """{"active":false}"""
+                AccessKeyRequest("delete", "Delete an access key.", key => CredentialRoutes.DeleteCredential.Call(key)),
+                AccessKeyRequest("disable", "Disable an access key immediately.", key =>
+                    CredentialRoutes.SetCredentialStatus.Call(key, new(Active: false))
                 ),
-                AccessKeyRequest("enable", "Enable an access key.", HttpMethods.Put, "/status", """{"active":true}"""),
+                AccessKeyRequest("enable", "Enable an access key.", key =>
+                    CredentialRoutes.SetCredentialStatus.Call(key, new(Active: true))
+                ),
             },
             new Command("group", "Manage a user's group memberships.")
             {
-                Request("join", "Add a user to a group.", HttpMethods.Put, Membership, null, name, group),
-                Request("leave", "Remove a user from a group.", HttpMethods.Delete, Membership, null, name, group),
+                Request("join", "Add a user to a group.", Membership(IdentityRoutes.AddUserToGroup), name, group),
+                Request(
+                    "leave",
+                    "Remove a user from a group.",
+                    Membership(IdentityRoutes.RemoveUserFromGroup),
+                    name,
+                    group
+                ),
             },
-            Policy("users", "user", name),
+            Policy(IdentityDefinitions.Users, "user", name),
         };
 
-        string Membership(ParseResult parsed) =>
-            $"/admin/users/{Escape(parsed, name)}/groups?name={Escape(parsed, group)}";
+        Func<ParseResult, RouteCall> Membership(AdminRoute<NoContent> route) =>
+            parsed => route.Call(parsed.GetValue(name)).With("name", parsed.GetValue(group));
     }
 
     private Command Group()
@@ -117,45 +107,40 @@ internal sealed class AdminCommands(CommandBuilder cli)
         var force = new Option<bool>("--force") { Description = "Also remove the group's policies" };
         return new Command("group", "Manage IAM groups on a running server.")
         {
-            List("list", "List the groups in an account.", "/admin/groups", "groups", "next_after", _account),
+            List("list", "List the groups in an account.", IdentityRoutes.ListGroups, _account),
             Request(
                 "create",
                 "Create a group.",
-                HttpMethods.Post,
-                _ => "/admin/groups",
-                parsed => NewIdentityJson(parsed.GetValue(name)!, path: null),
+                parsed => IdentityDefinitions.Groups.Create.Call(new(parsed.GetValue(name)!)),
                 name
             ),
             Request(
                 "show",
                 "Show a group.",
-                HttpMethods.Get,
-                parsed => $"/admin/groups/{Escape(parsed, name)}",
-                null,
+                parsed => IdentityDefinitions.Groups.Get.Call(parsed.GetValue(name)),
                 name
             ),
             Request(
                 "delete",
                 "Delete a group that has no members.",
-                HttpMethods.Delete,
-                parsed => $"/admin/groups/{Escape(parsed, name)}?force={(parsed.GetValue(force) ? "true" : "false")}",
-                null,
+                parsed =>
+                    IdentityDefinitions.Groups.Delete.Call(parsed.GetValue(name)).With("force", parsed.GetValue(force)),
                 name,
                 force
             ),
             StatusRequest(
                 "disable",
                 "Disable a group. Its members are denied all access.",
-                "groups",
+                IdentityDefinitions.Groups,
                 name,
                 isActive: false
             ),
-            StatusRequest("enable", "Enable a group.", "groups", name, isActive: true),
-            Policy("groups", "group", name),
+            StatusRequest("enable", "Enable a group.", IdentityDefinitions.Groups, name, isActive: true),
+            Policy(IdentityDefinitions.Groups, "group", name),
         };
     }
 
-    private Command Policy(string collection, string kind, Argument<string> name)
+    private Command Policy(IdentityDefinitions routes, string kind, Argument<string> name)
     {
         var policy = Required("POLICY", "Inline policy name");
         var file = Required("FILE", "Policy document, or - for standard input");
@@ -165,31 +150,33 @@ internal sealed class AdminCommands(CommandBuilder cli)
             Request(
                 "list",
                 $"List the {kind}'s policies.",
-                HttpMethods.Get,
-                parsed => $"/admin/{collection}/{Escape(parsed, name)}/policies",
-                null,
+                parsed => routes.ListPolicies.Call(parsed.GetValue(name)),
                 name
             ),
             Request(
                 "put",
                 "Add or replace an inline policy.",
-                HttpMethods.Put,
-                Inline,
-                parsed => ReadFile(parsed.GetValue(file)!),
+                parsed =>
+                    routes
+                        .PutPolicy.Call(parsed.GetValue(name), new(ReadFile(parsed.GetValue(file)!)))
+                        .With("name", parsed.GetValue(policy)),
                 name,
                 policy,
                 file
             ),
-            Request("delete", "Delete an inline policy.", HttpMethods.Delete, Inline, null, name, policy),
-            Request("attach", "Attach a managed policy.", HttpMethods.Put, Attachment, null, name, arn),
-            Request("detach", "Detach a managed policy.", HttpMethods.Delete, Attachment, null, name, arn),
+            Request(
+                "delete",
+                "Delete an inline policy.",
+                parsed => routes.DeletePolicy.Call(parsed.GetValue(name)).With("name", parsed.GetValue(policy)),
+                name,
+                policy
+            ),
+            Request("attach", "Attach a managed policy.", Attachment(routes.AttachPolicy), name, arn),
+            Request("detach", "Detach a managed policy.", Attachment(routes.DetachPolicy), name, arn),
         };
 
-        string Inline(ParseResult parsed) =>
-            $"/admin/{collection}/{Escape(parsed, name)}/policies?name={Escape(parsed, policy)}";
-
-        string Attachment(ParseResult parsed) =>
-            $"/admin/{collection}/{Escape(parsed, name)}/attachments?arn={Escape(parsed, arn)}";
+        Func<ParseResult, RouteCall> Attachment(AdminRoute<NoContent> route) =>
+            parsed => route.Call(parsed.GetValue(name)).With("arn", parsed.GetValue(arn));
     }
 
     private Command Events()
@@ -212,8 +199,8 @@ internal sealed class AdminCommands(CommandBuilder cli)
         };
         return new Command("events", "Inspect and manage event delivery on a running server.")
         {
-            ServerRequest("show", "Show the queue depth and the status of each target.", HttpMethods.Get, _ =>
-                "/admin/events"
+            ServerRequest("show", "Show the queue depth and the status of each target.", _ =>
+                EventRoutes.GetEvents.Call()
             ),
             cli.CreateAdmin("tail", "Print events as they occur, until Ctrl-C.", [], (_, client, cancellationToken) =>
                 TailAsync(client, cancellationToken)
@@ -221,38 +208,28 @@ internal sealed class AdminCommands(CommandBuilder cli)
             ServerRequest(
                 "replay",
                 "Publish a creation event for each existing object in a bucket.",
-                HttpMethods.Post,
                 parsed =>
-                    $"/admin/events/replay?bucket={Escape(parsed, bucket)}&prefix={Uri.EscapeDataString(parsed.GetValue(prefix) ?? "")}"
-                    + (parsed.GetValue(since) is { } time ? "&since=" + Uri.EscapeDataString(time) : ""),
-                null,
+                    EventRoutes
+                        .ReplayEvents.Call()
+                        .With("bucket", parsed.GetValue(bucket))
+                        .With("prefix", parsed.GetValue(prefix))
+                        .With("since", parsed.GetValue(since)),
                 bucket,
                 since,
                 prefix
             ),
-            List(
-                "dead-letters",
-                "List dead letters: events that could not be delivered.",
-                "/admin/events/dead-letters",
-                "dead_letters",
-                "next"
-            ),
+            List("dead-letters", "List dead letters: events that could not be delivered.", EventRoutes.ListDeadLetters),
             ServerRequest(
                 "redrive",
                 "Retry delivery of dead letters.",
-                HttpMethods.Post,
-                parsed => "/admin/events/dead-letters/resend?" + Selection(parsed),
-                null,
+                parsed => SelectLetters(EventRoutes.ResendDeadLetters.Call(), parsed.GetValue(letter)),
                 letter
             ),
-            DropDeadLetters(letter, Selection),
+            DropDeadLetters(letter),
         };
-
-        string Selection(ParseResult parsed) =>
-            parsed.GetValue(letter) is { } id ? "letter=" + Uri.EscapeDataString(id) : "all=true";
     }
 
-    private Command DropDeadLetters(Argument<string?> letter, Func<ParseResult, string> selection)
+    private Command DropDeadLetters(Argument<string?> letter)
     {
         var yes = new Option<bool>("--yes")
         {
@@ -278,9 +255,7 @@ internal sealed class AdminCommands(CommandBuilder cli)
                 }
 
                 var result = await client.SendAsync(
-                    HttpMethods.Delete,
-                    "/admin/events/dead-letters?" + selection(parsed),
-                    null,
+                    SelectLetters(EventRoutes.DeleteDeadLetters.Call(), parsed.GetValue(letter)),
                     cancellationToken
                 );
                 if (dropsAll)
@@ -299,7 +274,7 @@ internal sealed class AdminCommands(CommandBuilder cli)
     {
         try
         {
-            await foreach (var line in client.ReadLinesAsync("/admin/events/stream", cancellationToken))
+            await foreach (var line in client.ReadLinesAsync(EventRoutes.StreamEvents.Call(), cancellationToken))
             {
                 await cli.Output.WriteLineAsync(line);
                 await cli.Output.FlushAsync(cancellationToken);
@@ -316,103 +291,56 @@ internal sealed class AdminCommands(CommandBuilder cli)
     private Command StatusRequest(
         string verb,
         string description,
-        string collection,
+        IdentityDefinitions routes,
         Argument<string> name,
         bool isActive
-    ) =>
-        Request(
-            verb,
-            description,
-            HttpMethods.Put,
-            parsed => $"/admin/{collection}/{Escape(parsed, name)}/status",
-            _ => isActive ? """{"active":true}""" : """{"active":false}""",
-            name
-        );
+    ) => Request(verb, description, parsed => routes.SetStatus.Call(parsed.GetValue(name), new(isActive)), name);
 
-    private Command AccessKeyRequest(string verb, string description, string method, string suffix, string? body)
+    private Command AccessKeyRequest(string verb, string description, Func<string, RouteCall> call)
     {
         var accessKey = Required("ACCESS_KEY", "Access key ID");
         return ServerRequest(
             verb,
             description,
-            method,
-            Target,
-            body is null ? null : _ => body,
+            parsed => call(parsed.GetRequiredValue(accessKey)).With("account", parsed.GetValue(_keyAccount)),
             accessKey,
             _keyAccount
         );
-
-        string Target(ParseResult parsed) =>
-            WithAccount(parsed.GetValue(_keyAccount), $"/admin/credentials/{Escape(parsed, accessKey)}{suffix}");
     }
 
     /// <summary>Creates a command that prints all pages of a list.</summary>
-    private Command List(
-        string verb,
-        string description,
-        string path,
-        string itemsName,
-        string nextName,
-        params Symbol[] symbols
-    ) =>
+    private Command List<TPage>(string verb, string description, AdminRoute<TPage> route, params Symbol[] symbols) =>
         cli.CreateAdmin(verb, description, symbols, async (parsed, client, cancellationToken) =>
-            await cli.PrintAsync(
-                await client.ListAsync(
-                    WithAccount(parsed.GetValue(_account), path),
-                    itemsName,
-                    nextName,
-                    cancellationToken
-                )
-            )
+            await cli.PrintAsync(await client.ListAsync(WithAccount(route.Call(), parsed), cancellationToken))
         );
 
     /// <summary>Creates a command that applies to one account. Adds <c>--account</c>.</summary>
     private Command Request(
         string verb,
         string description,
-        string method,
-        Func<ParseResult, string> path,
-        Func<ParseResult, string>? body = null,
+        Func<ParseResult, RouteCall> call,
         params Symbol[] symbols
-    ) =>
-        ServerRequest(
-            verb,
-            description,
-            method,
-            parsed => WithAccount(parsed.GetValue(_account), path(parsed)),
-            body,
-            [.. symbols, _account]
-        );
+    ) => ServerRequest(verb, description, parsed => WithAccount(call(parsed), parsed), [.. symbols, _account]);
 
     /// <summary>Creates a command that applies to the whole server.</summary>
     private Command ServerRequest(
         string verb,
         string description,
-        string method,
-        Func<ParseResult, string> path,
-        Func<ParseResult, string>? body = null,
+        Func<ParseResult, RouteCall> call,
         params Symbol[] symbols
     ) =>
         cli.CreateAdmin(verb, description, symbols, async (parsed, client, cancellationToken) =>
-            await cli.PrintAsync(await client.SendAsync(method, path(parsed), body?.Invoke(parsed), cancellationToken))
+            await cli.PrintAsync(await client.SendAsync(call(parsed), cancellationToken))
         );
 
-    private static string WithAccount(string? account, string target) =>
-        account is not null
-            ? target
-                + (target.Contains('?', StringComparison.Ordinal) ? "&" : "?")
-                + "account="
-                + Uri.EscapeDataString(account)
-            : target;
+    private RouteCall WithAccount(RouteCall call, ParseResult parsed) =>
+        parsed.GetValue(_account) is { } account ? call.With("account", account) : call;
 
-    private static string NewIdentityJson(string name, string? path) =>
-        JsonSerializer.Serialize(new IdentityRoutes.NewIdentity(name, path), AdminJson.Default.NewIdentity);
+    private static RouteCall SelectLetters(RouteCall call, string? letter) =>
+        letter is null ? call.With("all", "true") : call.With("letter", letter);
 
     private static Argument<string> Required(string name, string description) =>
         new(name) { Description = description };
-
-    private static string Escape(ParseResult parsed, Argument<string> argument) =>
-        Uri.EscapeDataString(parsed.GetValue(argument)!);
 
     private static string ReadFile(string path)
     {

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using BleepStore.Admin.Status;
 using BleepStore.Cluster;
@@ -34,10 +35,10 @@ namespace BleepStore.Admin.Routes;
 [JsonSerializable(typeof(DeclarationRoutes.ApplyRequest))]
 [JsonSerializable(typeof(DeclarationRoutes.SourceView))]
 [JsonSerializable(typeof(Provisioning.Store.Declarations.DeclarationReport))]
-[JsonSerializable(typeof(DiskRoutes.AddDiskRequest))]
-[JsonSerializable(typeof(DiskRoutes.DiskRequest))]
-[JsonSerializable(typeof(DiskRoutes.CodeRequest))]
-[JsonSerializable(typeof(DiskRoutes.MoveRequest))]
+[JsonSerializable(typeof(AddDiskRequest))]
+[JsonSerializable(typeof(DiskRequest))]
+[JsonSerializable(typeof(CodeRequest))]
+[JsonSerializable(typeof(MoveRequest))]
 [JsonSerializable(typeof(Disks.DisksView))]
 [JsonSerializable(typeof(Disks.PlanResponse))]
 [JsonSerializable(typeof(EventRoutes.EventsView))]
@@ -51,10 +52,10 @@ namespace BleepStore.Admin.Routes;
 [JsonSerializable(typeof(IdentityRoutes.NewKey))]
 [JsonSerializable(typeof(IdentityRoutes.UserPage))]
 [JsonSerializable(typeof(IdentityView))]
-[JsonSerializable(typeof(IntegrityRoutes.IdleView))]
 [JsonSerializable(typeof(IntegrityRoutes.ScopeView))]
 [JsonSerializable(typeof(IntegrityRoutes.ScrubView))]
 [JsonSerializable(typeof(JsonElement))]
+[JsonSerializable(typeof(JsonObject))]
 [JsonSerializable(typeof(LdapRoutes.EntryView))]
 [JsonSerializable(typeof(LdapRoutes.LdapIdentityList))]
 [JsonSerializable(typeof(LdapRoutes.LdapStatusView))]

@@ -8,6 +8,7 @@ using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Wire.Protocol;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace BleepStore.Admin.Routes;
 
@@ -35,7 +36,7 @@ internal sealed partial class AdminPipeline(
         IsRoot: false
     );
 
-    private readonly AdminRoute[] _routes = [.. routes.SelectMany(group => group.Routes)];
+    private readonly BoundRoute[] _routes = [.. routes.SelectMany(group => group.Routes)];
 
     /// <summary>Handles a request. Client errors become responses and are never thrown.</summary>
     public async Task InvokeAsync(HttpContext context)
@@ -79,7 +80,7 @@ internal sealed partial class AdminPipeline(
         record.Error = (result?.Body as AdminErrorDetail)?.Code;
         if (
             record.Status == StatusCodes.Status403Forbidden
-            || Array.Exists(_routes, route => route.IsAudited && route.Name == record.Action)
+            || Array.Exists(_routes, route => route.Definition.IsChange && route.Definition.Name == record.Action)
         )
         {
             audit.Write(record);
@@ -93,11 +94,16 @@ internal sealed partial class AdminPipeline(
     )
     {
         var incoming = parser.Parse(context, record.RequestId);
-        var matching = _routes.Where(route => route.Matches(incoming.RawPath, out _)).ToArray();
-        var chosen = Array.Find(matching, route => route.Method == incoming.Method);
-        record.Action = chosen?.Name;
+        var matching = _routes.Where(route => route.Definition.Matches(incoming.RawPath, out _)).ToArray();
+        var bound = Array.Find(matching, route => route.Definition.Method == incoming.Method);
+        record.Action = bound?.Definition.Name;
         record.Resource = incoming.RawPath;
-        var administrator = await authenticator.AuthenticateAsync(incoming, chosen, record, cancellationToken);
+        var administrator = await authenticator.AuthenticateAsync(
+            incoming,
+            bound?.Definition,
+            record,
+            cancellationToken
+        );
         if (administrator is not var (payload, recheck))
         {
             Log.Denied(logger, record.RequestId, record.RemoteAddress?.ToString() ?? "-");
@@ -110,13 +116,12 @@ internal sealed partial class AdminPipeline(
                 : AdminResponse.Error(StatusCodes.Status403Forbidden, "AccessDenied", DeniedMessage);
         }
 
-        AdminAudit.AddQuery(record, incoming.Query);
         if (matching.Length == 0)
         {
             return AdminResponse.NotFound("No such admin API route.");
         }
 
-        if (chosen is null)
+        if (bound is not var (chosen, handler))
         {
             return AdminResponse.Error(
                 StatusCodes.Status405MethodNotAllowed,
@@ -124,18 +129,13 @@ internal sealed partial class AdminPipeline(
                 $"{incoming.Method} is not allowed for this path."
             ) with
             {
-                Allow = string.Join(", ", matching.Select(route => route.Method)),
+                Allow = string.Join(", ", matching.Select(route => route.Definition.Method)),
             };
         }
 
-        // Read-only mode allows fsck, scrub and backup: they are started with POST but do not change the store.
-        // A hold allows only fsck, because the store is writable: a scrub would repair shards, and a backup would claim its target.
-        if (
-            readOnly.Rejects(chosen.Method)
-            && !(
-                chosen.Path == "/admin/fsck" || (readOnly.IsEnabled && chosen.Path is "/admin/scrub" or "/admin/backup")
-            )
-        )
+        AdminAudit.AddQuery(record, chosen, incoming.Query);
+        var isExempt = readOnly.IsEnabled ? chosen.RunsReadOnly : chosen.RunsDuringHold;
+        if (readOnly.Rejects(chosen.Method) && !isExempt)
         {
             record.Cause = readOnly.Rejection.Cause;
             return AdminResponse.Error(readOnly.Rejection.Status, readOnly.Rejection.Code, readOnly.Rejection.Message);
@@ -148,10 +148,17 @@ internal sealed partial class AdminPipeline(
         (incoming, var document) = admission.OpenDocument(context, incoming, chosen.MaxBodyBytes);
         using var memory = document;
         document.Caller = Administrator;
-        var result = await chosen.Handler(
-            new AdminRequest(incoming, payload, chosen.MaxBodyBytes, decoded, record),
-            cancellationToken
-        );
+        var request = new AdminRequest(incoming, payload, chosen, decoded, record)
+        {
+            HasBody = context.Features.Get<IHttpRequestBodyDetectionFeature>() is not { CanHaveBody: false },
+        };
+        await DryRunGuard.CheckAsync(chosen, incoming.Query, request, cancellationToken);
+        var result = await handler(request, cancellationToken);
+        if (!chosen.Describes(result))
+        {
+            throw new InvalidOperationException($"The response of {chosen.Name} does not match its definition.");
+        }
+
         if (incoming.Method != HttpMethods.Get)
         {
             var caller = LogText.Escape(record.AccessKey ?? record.Principal, MaxLoggedLength);

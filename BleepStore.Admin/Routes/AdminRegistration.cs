@@ -3,6 +3,7 @@ using BleepStore.Admin.Clustering;
 using BleepStore.Admin.Local;
 using BleepStore.Admin.Observability;
 using BleepStore.Admin.Observability.Metrics;
+using BleepStore.Admin.Routes.OpenApi;
 using BleepStore.Admin.Status;
 using BleepStore.Configuration.Sources;
 using BleepStore.Minio;
@@ -65,6 +66,7 @@ internal static class AdminRegistration
         services.AddSingleton<IAdminRoutes, DeclarationRoutes>();
         services.AddSingleton<IAdminRoutes, TaskRoutes>();
         services.AddSingleton<IAdminRoutes, ClusterRoutes>();
+        services.AddSingleton<IAdminRoutes, OpenApiRoutes>();
         if (hasMetrics)
         {
             services.AddSingleton<IAdminRoutes, MetricsRoutes>();

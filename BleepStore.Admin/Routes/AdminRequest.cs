@@ -11,17 +11,21 @@ namespace BleepStore.Admin.Routes;
 /// <summary>An authenticated admin API request.</summary>
 /// <param name="incoming">The parsed request.</param>
 /// <param name="payload">Says how to verify the body against the request signature.</param>
-/// <param name="maxBodyBytes">The route's limit on the body.</param>
+/// <param name="route">The definition of the requested route.</param>
 /// <param name="argument">The route parameter, or null if the route has none.</param>
 /// <param name="audit">The request's audit record.</param>
 internal sealed class AdminRequest(
     IncomingRequest incoming,
     PayloadMode payload,
-    int maxBodyBytes,
+    AdminRoute route,
     string? argument,
     AuditRecord audit
 )
 {
+    private byte[]? _body;
+
+    public required bool HasBody { get; init; }
+
     /// <summary>The decoded route parameter.</summary>
     public string Argument { get; } = argument ?? "";
 
@@ -32,11 +36,16 @@ internal sealed class AdminRequest(
     public long? ContentLength => incoming.ContentLength;
 
     /// <summary>A query parameter, null when absent.</summary>
-    public string? Query(string name) => incoming.Query[name];
+    public string? Query(string name) => incoming.Query[route.RequireParameter(name)];
+
+    /// <summary>Returns true if the query has a parameter that the route does not define.</summary>
+    public bool HasUndefined(string name) => !route.HasParameter(name) && incoming.Query.Contains(name);
 
     /// <summary>All values of a query parameter that can be repeated.</summary>
     public IEnumerable<string> QueryValues(string name) =>
-        incoming.Query.Parameters.Where(parameter => parameter.Name == name).Select(parameter => parameter.Value);
+        incoming
+            .Query.Parameters.Where(parameter => parameter.Name == route.RequireParameter(name))
+            .Select(parameter => parameter.Value);
 
     /// <summary>Returns the value of a Boolean query parameter, which is false if the parameter is absent.</summary>
     public bool Flag(string name) =>
@@ -54,9 +63,11 @@ internal sealed class AdminRequest(
         var bytes = await ReadBytesAsync(cancellationToken);
         try
         {
-            var body = JsonSerializer.Deserialize(bytes, (JsonTypeInfo<T>)AdminResponse.Json.GetTypeInfo(typeof(T)))
-                ?? throw new AdminException(AdminResponse.BadRequest("The body must be a JSON object."));
-            AdminAudit.AddBody(Audit, bytes);
+            var body = JsonSerializer.Deserialize(
+                bytes,
+                (JsonTypeInfo<T>)AdminResponse.Json.GetTypeInfo(route.BodyType!)
+            ) ?? throw new AdminException(AdminResponse.BadRequest("The body must be a JSON object."));
+            AdminAudit.AddBody(Audit, route, bytes);
             return body;
         }
         catch (JsonException e)
@@ -81,13 +92,17 @@ internal sealed class AdminRequest(
     }
 
     /// <summary>Reads and verifies the body.</summary>
-    public async ValueTask<byte[]> ReadBytesAsync(CancellationToken cancellationToken)
+    public async ValueTask<byte[]> ReadBytesAsync(CancellationToken cancellationToken) =>
+        _body ??= await ReceiveAsync(cancellationToken);
+
+    private async ValueTask<byte[]> ReceiveAsync(CancellationToken cancellationToken)
     {
-        using var body = RequestBody.Open(incoming, payload, BodyRequirements.Document(maxBodyBytes));
+        using var body = RequestBody.Open(incoming, payload, BodyRequirements.Document(route.MaxBodyBytes));
         var bytes = await body.ReadAllAsync(cancellationToken);
 
         // Disk, cluster and backup routes make changes without a metadata command of this request.
         await AccessGuard.CheckAsync(cancellationToken);
+        DryRunGuard.CheckBody(route, incoming.Query, bytes);
         return bytes;
     }
 

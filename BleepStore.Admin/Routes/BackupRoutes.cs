@@ -39,12 +39,28 @@ internal sealed class BackupRoutes(
     HostEnvironmentValues environment
 ) : IAdminRoutes
 {
-    public IEnumerable<AdminRoute> Routes =>
-        [
-            new("POST", "/admin/backup", StartAsync),
-            new("GET", "/admin/backup", GetAsync),
-            new("DELETE", "/admin/backup", StopAsync),
-        ];
+    public static readonly AdminRoute<BackupRequest, BackupView> StartBackup = new(
+        "POST /admin/backup",
+        "Start a backup."
+    )
+    {
+        AuditedFields = ["target", "access_key", "rate"],
+        Statuses = [StatusCodes.Status202Accepted],
+        RunsReadOnly = true,
+    };
+
+    public static readonly AdminRoute<BackupView> GetBackup = new(
+        "GET /admin/backup",
+        "Get the latest backup and the schedule."
+    );
+
+    public static readonly AdminRoute<BackupView> StopBackup = new("DELETE /admin/backup", "Stop the running backup.")
+    {
+        RunsReadOnly = true,
+    };
+
+    public IEnumerable<BoundRoute> Routes =>
+        [new(StartBackup, StartAsync), new(GetBackup, GetAsync), new(StopBackup, StopAsync)];
 
     [SuppressMessage("Reliability", "CA2000", Justification = "The job disposes the target.")]
     private async ValueTask<AdminResponse> StartAsync(AdminRequest request, CancellationToken cancellationToken)
@@ -115,7 +131,7 @@ internal sealed class BackupRoutes(
     {
         // Read the run's state before the snapshot name. In the opposite order, the run could finish between the two reads, and the
         // response would show a finished run with no snapshot.
-        var run = IntegrityRoutes.View(jobs.Slot.Run);
+        var run = RunStatus.Of(jobs.Slot.Run);
         var target = jobs.Target;
         var snapshot = jobs.Snapshot;
         var settings = options.Backup;
@@ -137,7 +153,7 @@ internal sealed class BackupRoutes(
     internal sealed record BackupView(
         string? Target,
         string? Snapshot,
-        object Backup,
+        RunStatus Backup,
         ScheduleView? Schedule,
         DateTimeOffset? LastSuccess,
         string? Problem

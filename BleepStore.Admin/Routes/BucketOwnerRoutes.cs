@@ -15,7 +15,15 @@ internal sealed class BucketOwnerRoutes(
     BucketReassignment reassignment
 ) : IAdminRoutes
 {
-    public IEnumerable<AdminRoute> Routes => [new("POST", "/admin/buckets/reassign", ReassignAsync)];
+    public static readonly AdminRoute<ReassignRequest, ReassignResult> ReassignBuckets = new(
+        "POST /admin/buckets/reassign",
+        "Move buckets to another account."
+    )
+    {
+        AuditedFields = ["from", "to", "bucket"],
+    };
+
+    public IEnumerable<BoundRoute> Routes => [new(ReassignBuckets, ReassignAsync)];
 
     private async ValueTask<AdminResponse> ReassignAsync(AdminRequest request, CancellationToken cancellationToken)
     {

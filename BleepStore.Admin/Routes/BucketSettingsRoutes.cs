@@ -28,7 +28,12 @@ internal sealed class BucketSettingsRoutes(BucketQuotas quotas, ServerDeclaratio
         "website",
     ];
 
-    public IEnumerable<AdminRoute> Routes => [new("GET", "/admin/buckets/{}/settings", GetAsync)];
+    public static readonly AdminRoute<BucketView> GetBucketSettings = new(
+        "GET /admin/buckets/{bucket}/settings",
+        "Get a bucket's settings and usage."
+    );
+
+    public IEnumerable<BoundRoute> Routes => [new(GetBucketSettings, GetAsync)];
 
     private async ValueTask<AdminResponse> GetAsync(AdminRequest request, CancellationToken cancellationToken)
     {

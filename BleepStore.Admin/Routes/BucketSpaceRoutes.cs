@@ -1,6 +1,7 @@
 using System.Globalization;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
+using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
 
@@ -10,7 +11,15 @@ internal sealed class BucketSpaceRoutes(IMetadataStore metadata) : IAdminRoutes
     private const int DefaultLimit = 50;
     private const int MaxLimit = 10_000;
 
-    public IEnumerable<AdminRoute> Routes => [new("GET", "/admin/buckets/{}/space", GetAsync)];
+    public static readonly AdminRoute<SpaceView> GetBucketSpace = new(
+        "GET /admin/buckets/{bucket}/space",
+        "Get the space that a bucket's largest folders use."
+    )
+    {
+        Query = [Prefix, Number("limit", "Number of folders, from 1 to 10,000. Defaults to 50.")],
+    };
+
+    public IEnumerable<BoundRoute> Routes => [new(GetBucketSpace, GetAsync)];
 
     private async ValueTask<AdminResponse> GetAsync(AdminRequest request, CancellationToken cancellationToken)
     {

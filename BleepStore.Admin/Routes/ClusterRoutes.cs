@@ -1,31 +1,82 @@
+using System.Collections.Immutable;
 using BleepStore.Admin.Disks;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Monitoring;
 using BleepStore.Configuration.Sections;
 using BleepStore.Provisioning.Store;
+using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
 
 /// <summary>Cluster status and membership routes under <c>/admin/cluster</c>.</summary>
 internal sealed class ClusterRoutes(OpenedStore store, ClusterMonitor? monitor = null) : IAdminRoutes
 {
-    public const string StatusPath = "/admin/cluster/status";
+    private static readonly AdminParameter Force = Flag(
+        "force",
+        "Do not wait until the other nodes hold all object data."
+    );
 
-    public IEnumerable<AdminRoute> Routes =>
+    public static readonly AdminRoute<ClusterStatus> GetClusterStatus = new(
+        "GET /admin/cluster/status",
+        "Get the leader, the problems and each node's health."
+    );
+
+    public static readonly AdminRoute<ImmutableArray<ClusterNodeStatus>> ListNodes = new(
+        "GET /admin/cluster/nodes",
+        "List the nodes."
+    );
+
+    public static readonly AdminRoute<AddNodeRequest, AddedNode> AddNode = new(
+        "POST /admin/cluster/nodes",
+        "Add a node."
+    )
+    {
+        AuditedFields = ["addr"],
+        Statuses = [StatusCodes.Status201Created],
+    };
+
+    public static readonly AdminRoute<ClusterRemoval> RemoveNode = new(
+        "DELETE /admin/cluster/nodes/{node}",
+        "Remove a node. Repeat the request until it returns 200."
+    )
+    {
+        Query = [Force],
+        Statuses = [StatusCodes.Status200OK, StatusCodes.Status202Accepted],
+    };
+
+    public static readonly AdminRoute<PlanResponse> PlanNodeRemoval = new(
+        "GET /admin/cluster/nodes/{node}/removal-plan",
+        "Get the plan for removing a node."
+    )
+    {
+        Query = [Force, Flag("replace", "Assume that a failed node is replaced.")],
+    };
+
+    public static readonly AdminRoute<RaftStats> GetRaftStats = new(
+        "GET /admin/cluster/raft/stats",
+        "Get this node's Raft state, term and indexes."
+    );
+
+    public static readonly AdminRoute<ClusterSnapshot> TakeRaftSnapshot = new(
+        "POST /admin/cluster/raft/snapshot",
+        "Write this node's metadata to a SQLite file."
+    );
+
+    public IEnumerable<BoundRoute> Routes =>
         [
-            new("GET", StatusPath, (_, token) =>
+            new(GetClusterStatus, (_, token) =>
                 WithClusterAsync(async _ => AdminResponse.Ok(await monitor!.RefreshAsync(token)))
             ),
-            new("GET", "/admin/cluster/nodes", (_, token) =>
+            new(ListNodes, (_, token) =>
                 WithClusterAsync(async cluster => AdminResponse.Ok((await cluster.GetStatusAsync(token)).Nodes))
             ),
-            new("POST", "/admin/cluster/nodes", AddAsync),
-            new("DELETE", "/admin/cluster/nodes/{}", RemoveAsync),
-            new("GET", "/admin/cluster/nodes/{}/removal-plan", PlanRemovalAsync),
-            new("GET", "/admin/cluster/raft/stats", (_, token) =>
+            new(AddNode, AddAsync),
+            new(RemoveNode, RemoveAsync),
+            new(PlanNodeRemoval, PlanRemovalAsync),
+            new(GetRaftStats, (_, token) =>
                 WithRaftAsync((_, status) => Task.FromResult(AdminResponse.Ok(StatsOf(status))), token)
             ),
-            new("POST", "/admin/cluster/raft/snapshot", (_, token) =>
+            new(TakeRaftSnapshot, (_, token) =>
                 WithRaftAsync(
                     async (raft, status) => AdminResponse.Ok(await raft.TakeSnapshotAsync(status, token)),
                     token

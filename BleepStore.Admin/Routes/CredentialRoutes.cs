@@ -3,6 +3,7 @@ using BleepStore.Metadata.Records;
 using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Rules.Policies;
+using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
 
@@ -18,13 +19,56 @@ internal sealed class CredentialRoutes(
     private const int MaxPolicyCharactersPerPage = 4 << 20;
     private const int MaxNameLength = 128;
 
-    public IEnumerable<AdminRoute> Routes =>
+    private static readonly AdminParameter Owner = Text("account", "Fail unless the key belongs to this account.");
+
+    public static readonly AdminRoute<CredentialPage> ListCredentials = new(
+        "GET /admin/credentials",
+        "List the access keys of all accounts."
+    )
+    {
+        Query = [Limit, After],
+    };
+
+    public static readonly AdminRoute<NewCredential, CreatedCredential> CreateCredential = new(
+        "POST /admin/credentials",
+        "Create an access key, and an account unless the body names one."
+    )
+    {
+        AuditedFields = ["access_key", "account", "id"],
+        Statuses = [StatusCodes.Status201Created],
+    };
+
+    public static readonly AdminRoute<CredentialView> GetCredential = new(
+        "GET /admin/credentials/{access_key}",
+        "Get an access key."
+    )
+    {
+        Query = [Owner],
+    };
+
+    public static readonly AdminRoute<NoContent> DeleteCredential = new(
+        "DELETE /admin/credentials/{access_key}",
+        "Delete an access key."
+    )
+    {
+        Query = [Owner],
+    };
+
+    public static readonly AdminRoute<NewStatus, CredentialView> SetCredentialStatus = new(
+        "PUT /admin/credentials/{access_key}/status",
+        "Enable or disable an access key."
+    )
+    {
+        Query = [Owner],
+    };
+
+    public IEnumerable<BoundRoute> Routes =>
         [
-            new("GET", "/admin/credentials", ListAsync),
-            new("POST", "/admin/credentials", CreateAsync),
-            new("GET", "/admin/credentials/{}", GetAsync),
-            new("DELETE", "/admin/credentials/{}", DeleteAsync),
-            new("PUT", "/admin/credentials/{}/status", SetStatusAsync),
+            new(ListCredentials, ListAsync),
+            new(CreateCredential, CreateAsync),
+            new(GetCredential, GetAsync),
+            new(DeleteCredential, DeleteAsync),
+            new(SetCredentialStatus, SetStatusAsync),
         ];
 
     private async ValueTask<AdminResponse> ListAsync(AdminRequest request, CancellationToken cancellationToken)

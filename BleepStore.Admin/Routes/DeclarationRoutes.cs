@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using BleepStore.Admin.Accounts;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Declarations;
@@ -13,6 +14,7 @@ using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Rules.Clones;
 using BleepStore.S3.Rules.Replication;
+using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
 
@@ -32,28 +34,66 @@ internal sealed class DeclarationRoutes(
     TimeProvider time
 ) : IAdminRoutes
 {
-    public const string ApplyPath = "/admin/config/apply";
-    public const string ExportPath = "/admin/config/export";
     public const int MaxBodyBytes = 24 << 20;
 
     // The feature level of the first release that tells applied entries from configured ones.
     private const int RequiredLevel = 2;
     private const int MaxSourceLength = 1024;
 
+    public static readonly AdminRoute<ApplyRequest, DeclarationReport> ApplyDeclarations = new(
+        "POST /admin/config/apply",
+        "Apply declared identities, targets and buckets."
+    )
+    {
+        Query =
+        [
+            DryRun,
+            Text("prune", "true removes the declared identities that the body lacks; own only those of this source."),
+            Text("source", "Name under which the store remembers the declarations."),
+            Flag("values", "Include the old and new values of each change."),
+        ],
+        MaxBodyBytes = MaxBodyBytes,
+    };
+
+    public static readonly AdminRoute<SourceView> GetDeclarationSource = new(
+        "GET /admin/config/declared",
+        "Find where an identity is declared."
+    )
+    {
+        Query =
+        [
+            RequiredText("kind", "user, group, role, policy or provider."),
+            RequiredText("name", "Name of the identity."),
+            Account,
+        ],
+    };
+
+    public static readonly AdminRoute<JsonObject> ExportDeclarations = new(
+        "GET /admin/config/export",
+        "Stream the store's declarations."
+    )
+    {
+        IsStream = true,
+    };
+
+    // Secrets need POST, so that the audit log records who has read them.
+    public static readonly AdminRoute<JsonObject> ExportDeclarationsWithSecrets = new(
+        "POST /admin/config/export",
+        "Stream the store's declarations with their secret keys."
+    )
+    {
+        IsStream = true,
+    };
+
     private readonly Lock _auditLock = new();
     private int _isApplying;
 
-    // Secrets need POST, so that the audit log records who has read them.
-    public IEnumerable<AdminRoute> Routes =>
+    public IEnumerable<BoundRoute> Routes =>
         [
-            new("POST", ApplyPath, ApplyAsync) { MaxBodyBytes = MaxBodyBytes },
-            new("GET", "/admin/config/declared", FindSourceAsync),
-            new("GET", ExportPath, (_, _) => ValueTask.FromResult(Export(includesSecrets: false))),
-            new("POST", ExportPath, async (request, token) =>
-            {
-                _ = await request.ReadBytesAsync(token);
-                return Export(includesSecrets: true);
-            }),
+            new(ApplyDeclarations, ApplyAsync),
+            new(GetDeclarationSource, FindSourceAsync),
+            new(ExportDeclarations, (_, _) => ValueTask.FromResult(Export(includesSecrets: false))),
+            new(ExportDeclarationsWithSecrets, (_, _) => ValueTask.FromResult(Export(includesSecrets: true))),
         ];
 
     private static ApplyRequest Parse(byte[] body)

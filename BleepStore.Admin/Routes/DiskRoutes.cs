@@ -1,16 +1,15 @@
-using System.Text.Json.Serialization;
 using BleepStore.Admin.Disks;
 using BleepStore.Cluster;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
 using BleepStore.Provisioning.Store;
-using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Planning;
 using BleepStore.Storage.Pool.Repair;
 using BleepStore.Storage.Pool.Status;
+using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
 
@@ -20,63 +19,99 @@ namespace BleepStore.Admin.Routes;
 /// </summary>
 internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, DiskReporter reporter) : IAdminRoutes
 {
-    public const string ListPath = "/admin/disks";
-
     private const int MaxPathLength = 4096;
 
-    public IEnumerable<AdminRoute> Routes =>
+    public static readonly AdminRoute<DisksView> ListDisks = new(
+        "GET /admin/disks",
+        "List the disks, with the redundancy and the repair queue."
+    )
+    {
+        Query = [Flag("verify", "First test the disks and compare them with the metadata.")],
+    };
+
+    public static readonly AdminRoute<AddDiskRequest, DiskView> AddDisk = new(
+        "POST /admin/disks",
+        "Add an empty directory on this server as a disk."
+    )
+    {
+        AuditedFields = ["path"],
+        Statuses = [StatusCodes.Status200OK, StatusCodes.Status201Created],
+    };
+
+    public static readonly AdminRoute<MoveRequest, DiskView> ReplaceDisk = new(
+        "POST /admin/disks/replace",
+        "Replace an offline disk with an empty drive at the same path."
+    )
+    {
+        AuditedFields = ["disk"],
+    };
+
+    public static readonly AdminRoute<MoveRequest, DiskView> DrainDisk = new(
+        "POST /admin/disks/drain",
+        "Start moving all shards off a disk."
+    )
+    {
+        AuditedFields = ["disk"],
+    };
+
+    public static readonly AdminRoute<DiskRequest, DiskView> ActivateDisk = new(
+        "POST /admin/disks/activate",
+        "Cancel a drain, or use a drained disk again."
+    )
+    {
+        AuditedFields = ["disk"],
+    };
+
+    public static readonly AdminRoute<DiskRequest, DiskView> FailDisk = new(
+        "POST /admin/disks/fail",
+        "Rebuild an offline disk's shards without waiting for it."
+    )
+    {
+        AuditedFields = ["disk"],
+    };
+
+    public static readonly AdminRoute<CodeRequest, PlanResponse> SetErasureCode = new(
+        "POST /admin/disks/code",
+        "Change the erasure code."
+    )
+    {
+        AuditedFields = ["code"],
+    };
+
+    public static readonly AdminRoute<RebalanceStatus> GetRebalancing = new(
+        "GET /admin/disks/rebalancing",
+        "Get the state of rebalancing."
+    );
+
+    public static readonly AdminRoute<RebalanceStatus> PauseRebalancing = new(
+        "POST /admin/disks/rebalancing/pause",
+        "Pause rebalancing."
+    );
+
+    public static readonly AdminRoute<RebalanceStatus> ResumeRebalancing = new(
+        "POST /admin/disks/rebalancing/resume",
+        "Resume rebalancing."
+    );
+
+    public IEnumerable<BoundRoute> Routes =>
         [
-            new("GET", ListPath, async (request, token) =>
+            new(ListDisks, async (request, token) =>
                 AdminResponse.Ok(
                     await (request.Flag("verify") ? reporter.VerifyAsync(token) : reporter.ReadAsync(token))
                 )
             ),
-            Change("", AddAsync),
-            Change("/replace", ReplaceAsync),
-            Change("/drain", DrainAsync),
-            Change("/activate", (request, token) => SetStateAsync(request, store.Pool!.Admin.ActivateAsync, token)),
-            Change("/fail", (request, token) => SetStateAsync(request, store.Pool!.Admin.FailAsync, token)),
-            Change("/code", SetCodeAsync),
-            Change("/rebalancing", (_, token) => ReadRebalancingAsync(token), "GET"),
-            Change("/rebalancing/pause", (_, token) => PauseAsync(isPaused: true, token)),
-            Change("/rebalancing/resume", (_, token) => PauseAsync(isPaused: false, token)),
+            WithPool(AddDisk, AddAsync),
+            WithPool(ReplaceDisk, ReplaceAsync),
+            WithPool(DrainDisk, DrainAsync),
+            WithPool(ActivateDisk, (request, token) => SetStateAsync(request, store.Pool!.Admin.ActivateAsync, token)),
+            WithPool(FailDisk, (request, token) => SetStateAsync(request, store.Pool!.Admin.FailAsync, token)),
+            WithPool(SetErasureCode, SetCodeAsync),
+            WithPool(GetRebalancing, (_, token) => ReadRebalancingAsync(token)),
+            WithPool(PauseRebalancing, (_, token) => PauseAsync(isPaused: true, token)),
+            WithPool(ResumeRebalancing, (_, token) => PauseAsync(isPaused: false, token)),
         ];
 
     private string? LocalNode => options.Cluster?.Self.Id;
-
-    /// <summary>Finds a disk by its ID, its path, or its node and path.</summary>
-    /// <exception cref="AdminException">The name matches no disk, or matches more than one.</exception>
-    internal static DiskView Resolve(DiskView[] disks, string name)
-    {
-        var trimmed = Path.TrimEndingDirectorySeparator(name);
-        var matches = Array.FindAll(disks, disk =>
-            name.Equals(disk.Id, StringComparison.OrdinalIgnoreCase) || trimmed == disk.Path || trimmed == disk.Location
-        );
-
-        // A replaced disk stays in the list until its shards have been rebuilt, and has the same path as its replacement. Choose the
-        // replacement.
-        var isOneNode = matches.DistinctBy(disk => disk.Node, StringComparer.Ordinal).Count() == 1;
-        if (
-            isOneNode
-            && Array.FindAll(matches, disk => disk.Online || disk.State is "active" or "failed") is [var current]
-        )
-        {
-            return current;
-        }
-
-        return matches is [var only]
-            ? only
-            : throw new AdminException(
-                matches.Length == 0
-                    ? AdminResponse.NotFound(
-                        $"No disk is named {LogText.Escape(name)}. Run 'bleepstore disk list' to see the IDs and paths."
-                    )
-                    : AdminResponse.Conflict(
-                        $"{name} matches several disks: {string.Join(", ", matches.Select(disk => $"{disk.Id} ({disk.Location})"))}. "
-                            + "Use the ID or node:path."
-                    )
-            );
-    }
 
     /// <summary>
     /// Checks whether the path belongs to an offline disk of another node on this host. Returns the ID of that node, or null. An online
@@ -93,8 +128,8 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
                 )
             );
 
-    private AdminRoute Change(string path, AdminHandler handler, string method = "POST") =>
-        new(method, ListPath + path, async (request, cancellationToken) =>
+    private BoundRoute WithPool(AdminRoute route, AdminHandler handler) =>
+        new(route, async (request, cancellationToken) =>
         {
             try
             {
@@ -166,7 +201,7 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         var local = Array.FindAll(disks, disk =>
             disk.Node == LocalNode && disk.Path == Path.TrimEndingDirectorySeparator(name)
         );
-        var old = Resolve(local.Length > 0 ? local : disks, name);
+        var old = DiskNames.Resolve(local.Length > 0 ? local : disks, name);
         if (old.Node != LocalNode)
         {
             return AdminResponse.Conflict(
@@ -186,7 +221,7 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         {
             var warning =
                 $"Disk {replacement.Id} has already replaced disk {replacement.Status.Replaces} at {old.Path}. Nothing was changed.";
-            return AdminResponse.Ok(Resolve(disks, replacement.Id.ToString()) with { Warning = warning });
+            return AdminResponse.Ok(DiskNames.Resolve(disks, replacement.Id.ToString()) with { Warning = warning });
         }
 
         if (!body.Force && IsUnmounted(old))
@@ -346,30 +381,5 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
     }
 
     private async ValueTask<DiskView> FindAsync(string name, CancellationToken cancellationToken) =>
-        Resolve((await reporter.ReadAsync(cancellationToken)).Disks, name);
-
-    /// <summary>
-    /// A request for a change that is planned first. The options are in the body, so that an older server rejects a dry run instead of
-    /// making the change.
-    /// </summary>
-    internal abstract record PlannedRequest
-    {
-        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-        public bool DryRun { get; init; }
-
-        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-        public bool Force { get; init; }
-    }
-
-    /// <summary>A request to add a directory of this node as a disk.</summary>
-    internal sealed record AddDiskRequest(string Path) : PlannedRequest;
-
-    /// <summary>A request to drain or replace a disk.</summary>
-    internal sealed record MoveRequest(string Disk) : PlannedRequest;
-
-    /// <summary>A request to change the erasure code.</summary>
-    internal sealed record CodeRequest(string Code) : PlannedRequest;
-
-    /// <summary>A request that names a disk by ID, path or <c>node:path</c>.</summary>
-    internal sealed record DiskRequest(string Disk);
+        DiskNames.Resolve((await reporter.ReadAsync(cancellationToken)).Disks, name);
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using System.Text.Json.Nodes;
 using BleepStore.Events.Delivery;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
@@ -7,6 +8,7 @@ using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Rules.Notifications;
 using BleepStore.S3.Wire.Protocol;
+using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
 
@@ -25,18 +27,67 @@ internal sealed class EventRoutes(
     private const int PageSize = 100;
     private const int MaxPageSize = 1000;
 
-    public IEnumerable<AdminRoute> Routes =>
+    private static readonly AdminParameter Letter = Text("letter", "ID of one dead letter.");
+    private static readonly AdminParameter All = Flag("all", "Select all dead letters.");
+
+    public static readonly AdminRoute<EventsView> GetEvents = new(
+        "GET /admin/events",
+        "Get the backlog and the status of each event target."
+    );
+
+    public static readonly AdminRoute<JsonObject> StreamEvents = new(
+        "GET /admin/events/stream",
+        "Stream events as they occur."
+    )
+    {
+        IsStream = true,
+    };
+
+    public static readonly AdminRoute<EventCountView> ReplayEvents = new(
+        "POST /admin/events/replay",
+        "Publish a creation event for each existing object."
+    )
+    {
+        Query =
         [
-            new("GET", "/admin/events", ShowAsync),
-            new("GET", "/admin/events/stream", (_, _) => ValueTask.FromResult(AdminResponse.Lines(live.WatchAsync))),
-            new("POST", "/admin/events/replay", ReplayAsync),
-            new("GET", "/admin/events/dead-letters", ListAsync),
-            new("POST", "/admin/events/dead-letters/resend", (request, cancellationToken) =>
-                RemoveDeadLettersAsync(request, resend: true, cancellationToken)
-            ),
-            new("DELETE", "/admin/events/dead-letters", (request, cancellationToken) =>
-                RemoveDeadLettersAsync(request, resend: false, cancellationToken)
-            ),
+            RequiredText("bucket", "Name of the bucket."),
+            Prefix,
+            Text("since", "Only objects written since this RFC 3339 time."),
+        ],
+    };
+
+    public static readonly AdminRoute<DeadLetterPage> ListDeadLetters = new(
+        "GET /admin/events/dead-letters",
+        "List the events that could not be delivered."
+    )
+    {
+        Query = [Limit, After],
+    };
+
+    public static readonly AdminRoute<EventCountView> ResendDeadLetters = new(
+        "POST /admin/events/dead-letters/resend",
+        "Resend one dead letter or all of them."
+    )
+    {
+        Query = [Letter, All],
+    };
+
+    public static readonly AdminRoute<EventCountView> DeleteDeadLetters = new(
+        "DELETE /admin/events/dead-letters",
+        "Delete one dead letter or all of them."
+    )
+    {
+        Query = [Letter, All],
+    };
+
+    public IEnumerable<BoundRoute> Routes =>
+        [
+            new(GetEvents, ShowAsync),
+            new(StreamEvents, (_, _) => ValueTask.FromResult(AdminResponse.Lines(live.WatchAsync))),
+            new(ReplayEvents, ReplayAsync),
+            new(ListDeadLetters, ListAsync),
+            new(ResendDeadLetters, (request, token) => RemoveDeadLettersAsync(request, resend: true, token)),
+            new(DeleteDeadLetters, (request, token) => RemoveDeadLettersAsync(request, resend: false, token)),
         ];
 
     private async ValueTask<AdminResponse> ShowAsync(AdminRequest request, CancellationToken cancellationToken)
@@ -205,7 +256,7 @@ internal sealed class EventRoutes(
 
     private static void RejectAccount(AdminRequest request)
     {
-        if (request.Query("account") is not null)
+        if (request.HasUndefined("account"))
         {
             throw new AdminException(
                 AdminResponse.BadRequest("account is not supported here, because all accounts share the event queue.")

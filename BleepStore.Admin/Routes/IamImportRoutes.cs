@@ -8,6 +8,7 @@ using BleepStore.S3.Authentication.Ldap;
 using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Rules.Policies;
+using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
 
@@ -28,15 +29,28 @@ internal sealed class IamImportRoutes(
     DirectoryIdentities records
 ) : IAdminRoutes
 {
-    public const string Path = "/admin/import/minio-iam";
+    public static readonly AdminRoute<RawDocument, IamImportReport> ImportMinioIam = new(
+        "POST /admin/import/minio-iam",
+        "Import MinIO's identities. The body has a property for each file of its export."
+    )
+    {
+        Query =
+        [
+            Account,
+            DryRun,
+            Flag("delete", "Delete imported identities that the export lacks."),
+            Text("root_user", "Name of MinIO's root user. Defaults to the root access key."),
+        ],
+        MaxBodyBytes = IamArchive.MaxBytes,
+    };
 
-    public IEnumerable<AdminRoute> Routes => [new("POST", Path, ImportAsync) { MaxBodyBytes = IamArchive.MaxBytes }];
+    public IEnumerable<BoundRoute> Routes => [new(ImportMinioIam, ImportAsync)];
 
     private async ValueTask<AdminResponse> ImportAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var account = await accounts.GetIdAsync(request, cancellationToken);
-        var isDryRun = IsSet(request, "dry_run");
-        var delete = IsSet(request, "delete");
+        var isDryRun = request.Flag("dry_run");
+        var delete = request.Flag("delete");
         RequireMemory(
             request.ContentLength is { } length and <= IamArchive.MaxBytes ? IamArchiveSize.Copies * length : 0
         );
@@ -74,7 +88,6 @@ internal sealed class IamImportRoutes(
         }
 
         await planner.PlanDeletionsAsync(delete, cancellationToken);
-        request.Audit.Details.Add(("dry_run", isDryRun ? "true" : "false"));
         return AdminResponse.Ok(
             await plan.ExecuteAsync(isDryRun, (subject, verb) => Audit(request.Audit, subject, verb), cancellationToken)
         );
@@ -89,14 +102,6 @@ internal sealed class IamImportRoutes(
         record.Details.Add(("change", verb));
         audit.Write(record);
     }
-
-    private static bool IsSet(AdminRequest request, string name) =>
-        request.Query(name) switch
-        {
-            "true" or "" => true,
-            "false" or null => false,
-            _ => throw new AdminException(AdminResponse.BadRequest($"{name} must be true or false.")),
-        };
 
     private void RequireMemory(long bytes)
     {

@@ -7,6 +7,7 @@ using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Operations.QueryApi.Iam;
+using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
 
@@ -26,28 +27,77 @@ internal sealed class IdentityRoutes(
     private const int DefaultPageSize = 100;
     private const int MaxPageSize = 1000;
 
-    public IEnumerable<AdminRoute> Routes =>
+    private static readonly AdminParameter GroupName = RequiredText("name", "Name of the group.");
+
+    public static readonly AdminRoute<AccountPage> ListAccounts = new("GET /admin/accounts", "List the accounts.")
+    {
+        Query = [Limit, After],
+    };
+
+    public static readonly AdminRoute<UserPage> ListUsers = new("GET /admin/users", "List an account's users.")
+    {
+        Query = [Account, Limit, After],
+    };
+
+    public static readonly AdminRoute<GroupPage> ListGroups = new("GET /admin/groups", "List an account's groups.")
+    {
+        Query = [Account, Limit, After],
+    };
+
+    public static readonly AdminRoute<KeyList> ListUserKeys = new(
+        "GET /admin/users/{user}/keys",
+        "List a user's access keys."
+    )
+    {
+        Query = [Account],
+    };
+
+    public static readonly AdminRoute<NewKey> CreateUserKey = new(
+        "POST /admin/users/{user}/keys",
+        "Create an access key. Only this response has its secret."
+    )
+    {
+        Query = [Account],
+        Statuses = [StatusCodes.Status201Created],
+    };
+
+    public static readonly AdminRoute<NoContent> AddUserToGroup = new(
+        "PUT /admin/users/{user}/groups",
+        "Add a user to a group."
+    )
+    {
+        Query = [GroupName, Account],
+    };
+
+    public static readonly AdminRoute<NoContent> RemoveUserFromGroup = new(
+        "DELETE /admin/users/{user}/groups",
+        "Remove a user from a group."
+    )
+    {
+        Query = [GroupName, Account],
+    };
+
+    public IEnumerable<BoundRoute> Routes =>
         [
-            new("GET", "/admin/accounts", ListAccountsAsync),
-            .. RoutesOf("/admin/users", IdentityKind.User),
-            .. RoutesOf("/admin/groups", IdentityKind.Group),
-            new("GET", "/admin/users/{}/keys", ListKeysAsync),
-            new("POST", "/admin/users/{}/keys", CreateKeyAsync),
-            new("PUT", "/admin/users/{}/groups", (request, token) =>
+            new(ListAccounts, ListAccountsAsync),
+            new(ListUsers, (request, token) => ListAsync(request, IdentityKind.User, token)),
+            new(ListGroups, (request, token) => ListAsync(request, IdentityKind.Group, token)),
+            new(ListUserKeys, ListKeysAsync),
+            new(CreateUserKey, CreateKeyAsync),
+            new(AddUserToGroup, (request, token) =>
                 SetGroupAsync(request, name => new JoinGroup(name, IamLimits.MaxGroupsPerUser), token)
             ),
-            new("DELETE", "/admin/users/{}/groups", (request, token) =>
-                SetGroupAsync(request, name => new LeaveGroup(name), token)
-            ),
+            new(RemoveUserFromGroup, (request, token) => SetGroupAsync(request, name => new LeaveGroup(name), token)),
+            .. RoutesOf(IdentityDefinitions.Users, IdentityKind.User),
+            .. RoutesOf(IdentityDefinitions.Groups, IdentityKind.Group),
         ];
 
-    private IEnumerable<AdminRoute> RoutesOf(string path, IdentityKind kind) =>
+    private IEnumerable<BoundRoute> RoutesOf(IdentityDefinitions routes, IdentityKind kind) =>
         [
-            new("GET", path, (request, token) => ListAsync(request, kind, token)),
-            new("POST", path, (request, token) => CreateAsync(request, kind, token)),
-            new("GET", path + "/{}", (request, token) => GetAsync(request, kind, token)),
-            new("DELETE", path + "/{}", (request, token) => DeleteAsync(request, kind, token)),
-            new("PUT", path + "/{}/status", (request, token) => SetStatusAsync(request, kind, token)),
+            new(routes.Create, (request, token) => CreateAsync(request, kind, token)),
+            new(routes.Get, (request, token) => GetAsync(request, kind, token)),
+            new(routes.Delete, (request, token) => DeleteAsync(request, kind, token)),
+            new(routes.SetStatus, (request, token) => SetStatusAsync(request, kind, token)),
         ];
 
     private async ValueTask<AdminResponse> ListAccountsAsync(AdminRequest request, CancellationToken cancellationToken)

@@ -1,5 +1,6 @@
 using BleepStore.Configuration.Values;
 using BleepStore.Maintenance.Integrity;
+using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
 
@@ -9,18 +10,87 @@ namespace BleepStore.Admin.Routes;
 /// </summary>
 internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions options, NodeScrubs nodes) : IAdminRoutes
 {
-    public const string ScopePath = "/admin/check-scope";
     public const string ScrubRunning = "A scrub is already running.";
 
-    public IEnumerable<AdminRoute> Routes =>
+    private static readonly AdminParameter Node = Text("node", "ID of another node that runs the check.");
+    private static readonly AdminParameter Tiers = Flag("tiers", "Also read the data in tiers.");
+    private static readonly AdminParameter OmitOffline = Flag(
+        NodeScrubs.OmitOffline,
+        "Leave offline disks out of the limitation."
+    );
+
+    public static readonly AdminRoute<ScrubView> StartScrub = new(
+        "POST /admin/scrub",
+        "Start or resume a verification of all object data."
+    )
+    {
+        Query =
         [
-            new("POST", "/admin/scrub", StartScrubAsync),
-            new("GET", "/admin/scrub", ViewScrubAsync),
-            new("DELETE", "/admin/scrub", StopScrubAsync),
-            new("POST", "/admin/fsck", StartFsckAsync),
-            new("GET", "/admin/fsck", ViewFsckAsync),
-            new("DELETE", "/admin/fsck", StopFsckAsync),
-            new("GET", ScopePath, ViewScopeAsync),
+            Text("rate", "Bytes to read per second, such as 50MiB, or 0 for no limit."),
+            Node,
+            Flag("checksums", "Also verify each object's MD5 and S3 checksum."),
+            Flag("restart", "Start from the beginning."),
+            Tiers,
+            OmitOffline,
+        ],
+        Statuses = [StatusCodes.Status202Accepted],
+        RunsReadOnly = true,
+    };
+
+    public static readonly AdminRoute<ScrubView> GetScrub = new(
+        "GET /admin/scrub",
+        "Get the state and findings of the scrub."
+    )
+    {
+        Query = [Node],
+    };
+
+    public static readonly AdminRoute<ScrubView> StopScrub = new("DELETE /admin/scrub", "Stop the scrub.")
+    {
+        Query = [Node],
+        RunsReadOnly = true,
+    };
+
+    public static readonly AdminRoute<RunStatus> StartFsck = new(
+        "POST /admin/fsck",
+        "Start a comparison of the metadata with the object data."
+    )
+    {
+        Query = [Node, Tiers, OmitOffline],
+        Statuses = [StatusCodes.Status202Accepted],
+        RunsReadOnly = true,
+        RunsDuringHold = true,
+    };
+
+    public static readonly AdminRoute<RunStatus> GetFsck = new(
+        "GET /admin/fsck",
+        "Get the state and findings of the fsck."
+    )
+    {
+        Query = [Node],
+    };
+
+    public static readonly AdminRoute<RunStatus> StopFsck = new("DELETE /admin/fsck", "Stop the fsck.")
+    {
+        Query = [Node],
+        RunsReadOnly = true,
+        RunsDuringHold = true,
+    };
+
+    public static readonly AdminRoute<ScopeView> GetCheckScope = new(
+        "GET /admin/check-scope",
+        "List what a check on this server alone does not cover."
+    );
+
+    public IEnumerable<BoundRoute> Routes =>
+        [
+            new(StartScrub, StartScrubAsync),
+            new(GetScrub, ViewScrubAsync),
+            new(StopScrub, StopScrubAsync),
+            new(StartFsck, StartFsckAsync),
+            new(GetFsck, ViewFsckAsync),
+            new(StopFsck, StopFsckAsync),
+            new(GetCheckScope, ViewScopeAsync),
         ];
 
     private ValueTask<AdminResponse> StartScrubAsync(AdminRequest request, CancellationToken cancellationToken)
@@ -90,14 +160,14 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
         }
 
         return checks.TryStartFsck(request.Flag("tiers"), request.Flag(NodeScrubs.OmitOffline)) is { } started
-            ? AdminResponse.Accepted(View(started))
+            ? AdminResponse.Accepted(RunStatus.Of(started))
             : AdminResponse.Conflict("An fsck is already running.");
     }
 
     private ValueTask<AdminResponse> ViewFsckAsync(AdminRequest request, CancellationToken cancellationToken) =>
         request.Query("node") is { } node
             ? nodes.SendToReplicaAsync(node, HttpMethod.Get, cancellationToken)
-            : ValueTask.FromResult(AdminResponse.Ok(View(checks.Fsck.Run)));
+            : ValueTask.FromResult(AdminResponse.Ok(RunStatus.Of(checks.Fsck.Run)));
 
     private async ValueTask<AdminResponse> StopFsckAsync(AdminRequest request, CancellationToken cancellationToken)
     {
@@ -107,23 +177,20 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
         }
 
         await checks.Fsck.StopAsync();
-        return AdminResponse.Ok(View(checks.Fsck.Run));
+        return AdminResponse.Ok(RunStatus.Of(checks.Fsck.Run));
     }
 
-    private ScrubView ViewScrub() => new(View(checks.Scrub.Run), checks.ScrubbedUpTo?.ToString(), checks.LastScrubbed);
-
-    internal static object View(CheckRun? run) => run is null ? new IdleView("idle") : CheckJson.View(run);
+    private ScrubView ViewScrub() =>
+        new(RunStatus.Of(checks.Scrub.Run), checks.ScrubbedUpTo?.ToString(), checks.LastScrubbed);
 
     /// <summary>The scrub status response.</summary>
     /// <param name="Scrub">The current or last run, or an idle state.</param>
     /// <param name="ScrubbedUpTo">The ID of a blob (a stored piece of object data). An interrupted scrub resumes after this blob.</param>
     /// <param name="LastScrubbed">The time of the last completed scrub.</param>
-    internal sealed record ScrubView(object Scrub, string? ScrubbedUpTo, DateTimeOffset? LastScrubbed);
+    internal sealed record ScrubView(RunStatus Scrub, string? ScrubbedUpTo, DateTimeOffset? LastScrubbed);
 
     /// <summary>What a check on this server alone does not cover.</summary>
     /// <param name="OtherNodes">The nodes that must scrub their own disks.</param>
     /// <param name="OtherReplicas">The nodes that must verify their own metadata replicas.</param>
     internal sealed record ScopeView(string[] OtherNodes, string[] OtherReplicas, string[] OfflineDisks);
-
-    internal sealed record IdleView(string State);
 }

@@ -6,8 +6,10 @@ namespace BleepStore.Admin.Routes;
 /// <summary>The <c>/admin/jobs</c> route. It reads only memory, so it also responds while the database or the storage hangs.</summary>
 internal sealed class JobRoutes(StoreJobs jobs) : IAdminRoutes
 {
-    public IEnumerable<AdminRoute> Routes =>
-        [new("GET", "/admin/jobs", (_, _) => ValueTask.FromResult(AdminResponse.Ok(new JobsView(JobView.List(jobs)))))];
+    public static readonly AdminRoute<JobsView> ListJobs = new("GET /admin/jobs", "List the background jobs.");
+
+    public IEnumerable<BoundRoute> Routes =>
+        [new(ListJobs, (_, _) => ValueTask.FromResult(AdminResponse.Ok(new JobsView(JobView.List(jobs)))))];
 
     /// <summary>This server's and the leader's background jobs, ordered by name.</summary>
     internal sealed record JobsView(JobView[] Jobs);

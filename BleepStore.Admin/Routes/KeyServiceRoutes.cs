@@ -7,6 +7,7 @@ using BleepStore.Provisioning.Store;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.KeyServices;
 using BleepStore.S3.Rules.Encryption;
+using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
 
@@ -43,8 +44,20 @@ internal sealed class KeyServiceRoutes(
         "The server has no key service. Set encryption.root_key_service, or add one to an entry of encryption.kms.keys, and restart the server."
     );
 
-    public IEnumerable<AdminRoute> Routes =>
-        [new("POST", "/admin/root-key/protect", ProtectAsync), new("POST", "/admin/root-key/rewrap", RewrapAsync)];
+    public static readonly AdminRoute<ProtectionReport> ProtectKeys = new(
+        "POST /admin/root-key/protect",
+        "Move the keys into their key services."
+    );
+
+    public static readonly AdminRoute<RewrapReport> RewrapKeys = new(
+        "POST /admin/root-key/rewrap",
+        "Wrap the protected keys again."
+    )
+    {
+        Query = [Flag("from_memory", "Use the root key that the server holds.")],
+    };
+
+    public IEnumerable<BoundRoute> Routes => [new(ProtectKeys, ProtectAsync), new(RewrapKeys, RewrapAsync)];
 
     private async ValueTask<AdminResponse> ProtectAsync(AdminRequest request, CancellationToken cancellationToken)
     {

@@ -8,6 +8,7 @@ using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Ldap;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Operations.QueryApi.Iam;
+using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
 
@@ -21,20 +22,57 @@ internal sealed class LdapRoutes(
     StoreJobs jobs
 ) : IAdminRoutes
 {
-    public IEnumerable<AdminRoute> Routes =>
+    private static readonly AdminParameter User = Text("user", "DN or login name of a user.");
+    private static readonly AdminParameter Group = Text("group", "DN or name of a group, instead of a user.");
+
+    public static readonly AdminRoute<LdapStatusView> GetLdapStatus = new(
+        "GET /admin/ldap",
+        "Check each directory server."
+    );
+
+    public static readonly AdminRoute<LdapIdentityList> ListLdapIdentities = new(
+        "GET /admin/ldap/identities",
+        "List the known directory users and groups."
+    );
+
+    public static readonly AdminRoute<EntryView> LookUpLdapEntry = new(
+        "GET /admin/ldap/lookup",
+        "Look up a user or group in the directory."
+    )
+    {
+        Query = [User, Group],
+    };
+
+    public static readonly AdminRoute<LdapIdentityView> AttachLdapPolicy = new(
+        "PUT /admin/ldap/attachments",
+        "Attach a managed policy to a directory user or group."
+    )
+    {
+        Query = [IdentityDefinitions.Arn, User, Group],
+    };
+
+    public static readonly AdminRoute<NoContent> DetachLdapPolicy = new(
+        "DELETE /admin/ldap/attachments",
+        "Detach a managed policy from a directory user or group."
+    )
+    {
+        Query = [IdentityDefinitions.Arn, User, Group],
+    };
+
+    public IEnumerable<BoundRoute> Routes =>
         [
-            Define("GET", "", GetStatusAsync),
-            Define("GET", "/identities", ListAsync),
-            Define("GET", "/lookup", LookUpAsync),
-            Define("PUT", "/attachments", AttachAsync),
-            Define("DELETE", "/attachments", DetachAsync),
+            WithDirectory(GetLdapStatus, GetStatusAsync),
+            WithDirectory(ListLdapIdentities, ListAsync),
+            WithDirectory(LookUpLdapEntry, LookUpAsync),
+            WithDirectory(AttachLdapPolicy, AttachAsync),
+            WithDirectory(DetachLdapPolicy, DetachAsync),
         ];
 
     public static AdminResponse Unavailable(string reason) =>
         AdminResponse.Error(StatusCodes.Status424FailedDependency, "DirectoryUnavailable", reason);
 
-    private static AdminRoute Define(string method, string path, AdminHandler handler) =>
-        new(method, "/admin/ldap" + path, async (request, token) =>
+    private static BoundRoute WithDirectory(AdminRoute route, AdminHandler handler) =>
+        new(route, async (request, token) =>
         {
             try
             {

@@ -5,6 +5,7 @@ using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Operations.QueryApi.Iam;
+using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
 
@@ -14,8 +15,23 @@ internal sealed class ManagedPolicyRoutes(IMetadataStore metadata, AdminAccounts
     private const int DefaultPageSize = 100;
     private const int MaxPageSize = 1000;
 
-    public IEnumerable<AdminRoute> Routes =>
-        [new("GET", "/admin/policies", ListAsync), new("GET", "/admin/policies/{}", GetAsync)];
+    public static readonly AdminRoute<PolicyPage> ListPolicies = new(
+        "GET /admin/policies",
+        "List the managed and built-in policies."
+    )
+    {
+        Query = [Account, Limit, After],
+    };
+
+    public static readonly AdminRoute<PolicyView> GetPolicy = new(
+        "GET /admin/policies/{policy}",
+        "Get a managed policy by name or ARN."
+    )
+    {
+        Query = [Account],
+    };
+
+    public IEnumerable<BoundRoute> Routes => [new(ListPolicies, ListAsync), new(GetPolicy, GetAsync)];
 
     private async ValueTask<AdminResponse> ListAsync(AdminRequest request, CancellationToken cancellationToken)
     {

@@ -12,10 +12,17 @@ internal sealed class MetricsRoutes(
     UsageGauges? usage = null
 ) : IAdminRoutes
 {
-    public IEnumerable<AdminRoute> Routes =>
+    public static readonly AdminRoute<MetricsView> GetMetrics = new("GET /admin/metrics", "Get the metrics.");
+
+    public static readonly AdminRoute<HistoryView> GetMetricsHistory = new(
+        "GET /admin/metrics/history",
+        "Get this server's traffic and latency for the last hour."
+    );
+
+    public IEnumerable<BoundRoute> Routes =>
         [
-            new("GET", "/admin/metrics", GetAsync),
-            new("GET", "/admin/metrics/history", async (_, token) =>
+            new(GetMetrics, GetAsync),
+            new(GetMetricsHistory, async (_, token) =>
                 AdminResponse.Ok(new HistoryView(await history.ListAsync(token)))
             ),
         ];

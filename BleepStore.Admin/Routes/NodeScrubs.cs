@@ -50,12 +50,15 @@ internal sealed class NodeScrubs(OpenedStore store, IntegrityChecks checks, Scru
             return AdminResponse.NotFound("No other node with this ID holds object data.");
         }
 
-        var query = string.Create(
-            CultureInfo.InvariantCulture,
-            $"?rate={rate}&checksums={request.Flag("checksums")}&{OmitOffline}={request.Flag(OmitOffline)}"
-        );
+        var query =
+            method == HttpMethod.Post
+                ? string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"?rate={rate}&checksums={request.Flag("checksums")}&{OmitOffline}={request.Flag(OmitOffline)}"
+                )
+                : "";
         var response = await ForwardAsync(found, method, query, cancellationToken);
-        return response.Body is JsonElement run
+        return response.Body is RunStatus run
             ? response with
             {
                 Body = new IntegrityRoutes.ScrubView(run, ScrubbedUpTo: null, LastScrubbed: null),
@@ -85,7 +88,10 @@ internal sealed class NodeScrubs(OpenedStore store, IntegrityChecks checks, Scru
             var (status, text) = await store.Cluster!.Health.SendScrubAsync(node, method, query, cancellationToken);
             return status switch
             {
-                HttpStatusCode.OK or HttpStatusCode.Accepted => new AdminResponse((int)status, JsonElement.Parse(text)),
+                HttpStatusCode.OK or HttpStatusCode.Accepted => new AdminResponse(
+                    (int)status,
+                    new RunStatus(JsonElement.Parse(text))
+                ),
                 HttpStatusCode.Conflict => AdminResponse.Conflict(text),
                 _ => Unavailable(
                     $"The node responded with status {(int)status}. It may be starting, or run an earlier release."
@@ -120,9 +126,7 @@ internal sealed class NodeScrubs(OpenedStore store, IntegrityChecks checks, Scru
             context.Response.StatusCode = StatusCodes.Status202Accepted;
         }
 
-        var view = IntegrityRoutes.View(slot.Run);
-        var json = JsonSerializer.Serialize(view, AdminResponse.Json.GetTypeInfo(view.GetType()));
-        await context.Response.WriteAsync(json, context.RequestAborted);
+        await context.Response.WriteAsync(RunStatus.Of(slot.Run).Json.GetRawText(), context.RequestAborted);
     }
 
     // Returns the reason that nothing was started, or null.

@@ -1,19 +1,34 @@
 using BleepStore.Admin.Status;
 using BleepStore.Common;
+using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
 
 /// <summary>The <c>/admin/overview</c> route, and <c>/admin/findings</c> for a console that has lost its secret key in a reload.</summary>
 internal sealed class OverviewRoutes(OverviewReader reader) : IAdminRoutes
 {
-    public const string Path = "/admin/overview";
+    public static readonly AdminRoute<OverviewView> GetOverview = new(
+        "GET /admin/overview",
+        "Get the health, findings and capacity of the store."
+    )
+    {
+        Query = [Flag("verify", "Check the disks first.")],
+    };
 
-    public IEnumerable<AdminRoute> Routes =>
+    public static readonly AdminRoute<FindingsView> ListFindings = new(
+        "GET /admin/findings",
+        "List what needs attention."
+    )
+    {
+        AcceptsRootSession = true,
+    };
+
+    public IEnumerable<BoundRoute> Routes =>
         [
-            new("GET", Path, async (request, token) =>
+            new(GetOverview, async (request, token) =>
                 AdminResponse.Ok(await reader.ReadAsync(request.Flag("verify"), token))
             ),
-            new("GET", "/admin/findings", ListFindingsAsync) { AcceptsRootSession = true },
+            new(ListFindings, ListFindingsAsync),
         ];
 
     private async ValueTask<AdminResponse> ListFindingsAsync(AdminRequest request, CancellationToken cancellationToken)

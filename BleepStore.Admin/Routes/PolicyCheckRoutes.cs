@@ -4,6 +4,7 @@ using BleepStore.S3.Authorization;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Rules.Policies;
 using BleepStore.S3.Wire.Protocol;
+using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
 
@@ -16,7 +17,22 @@ internal sealed class PolicyCheckRoutes(
     BleepStoreOptions options
 ) : IAdminRoutes
 {
-    public IEnumerable<AdminRoute> Routes => [new("GET", "/admin/policy-check", CheckAsync)];
+    public static readonly AdminRoute<PolicyCheckView> CheckPermission = new(
+        "GET /admin/policy-check",
+        "Explain whether a user may perform an action."
+    )
+    {
+        Query =
+        [
+            RequiredText("user", "User name, access key, role/NAME, root or anonymous."),
+            RequiredText("action", "S3 action, such as s3:GetObject."),
+            RequiredText("resource", "BUCKET, BUCKET/KEY or an ARN."),
+            Repeated("context", "KEY=VALUE for a condition key."),
+            Account,
+        ],
+    };
+
+    public IEnumerable<BoundRoute> Routes => [new(CheckPermission, CheckAsync)];
 
     private async ValueTask<AdminResponse> CheckAsync(AdminRequest request, CancellationToken cancellationToken)
     {

@@ -10,18 +10,21 @@ namespace BleepStore.Admin.Routes;
 /// <summary>Routes for the inline policies (<c>/policies</c>) and managed policies (<c>/attachments</c>) of users and groups.</summary>
 internal sealed class PolicyRoutes(IMetadataStore metadata, AdminAccounts accounts, TimeProvider time) : IAdminRoutes
 {
-    public IEnumerable<AdminRoute> Routes =>
-        [.. RoutesOf("/admin/users/{}", IamEntityType.User), .. RoutesOf("/admin/groups/{}", IamEntityType.Group)];
-
-    private IEnumerable<AdminRoute> RoutesOf(string path, IamEntityType entityType) =>
+    public IEnumerable<BoundRoute> Routes =>
         [
-            new("GET", path + "/policies", (request, token) => ListAsync(request, entityType, token)),
-            new("PUT", path + "/policies", (request, token) => PutAsync(request, entityType, token)),
-            new("DELETE", path + "/policies", (request, token) =>
+            .. RoutesOf(IdentityDefinitions.Users, IamEntityType.User),
+            .. RoutesOf(IdentityDefinitions.Groups, IamEntityType.Group),
+        ];
+
+    private IEnumerable<BoundRoute> RoutesOf(IdentityDefinitions routes, IamEntityType entityType) =>
+        [
+            new(routes.ListPolicies, (request, token) => ListAsync(request, entityType, token)),
+            new(routes.PutPolicy, (request, token) => PutAsync(request, entityType, token)),
+            new(routes.DeletePolicy, (request, token) =>
                 ChangeAsync(request, entityType, new RemoveInlinePolicy(NameOf(request)), token)
             ),
-            new("PUT", path + "/attachments", (request, token) => AttachAsync(request, entityType, token)),
-            new("DELETE", path + "/attachments", (request, token) => DetachAsync(request, entityType, token)),
+            new(routes.AttachPolicy, (request, token) => AttachAsync(request, entityType, token)),
+            new(routes.DetachPolicy, (request, token) => DetachAsync(request, entityType, token)),
         ];
 
     private async ValueTask<AdminResponse> ListAsync(

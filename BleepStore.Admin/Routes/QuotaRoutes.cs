@@ -2,6 +2,7 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Rules.Quotas;
+using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
 
@@ -11,13 +12,31 @@ internal sealed class QuotaRoutes(IMetadataStore metadata, BucketQuotas quotas) 
     private const int DefaultPageSize = 100;
     private const int MaxPageSize = 1000;
 
-    public IEnumerable<AdminRoute> Routes =>
-        [
-            new("GET", "/admin/quotas", ListAsync),
-            new("GET", "/admin/buckets/{}/quota", GetAsync),
-            new("PUT", "/admin/buckets/{}/quota", PutAsync),
-            new("DELETE", "/admin/buckets/{}/quota", DeleteAsync),
-        ];
+    public static readonly AdminRoute<QuotaPage> ListQuotas = new(
+        "GET /admin/quotas",
+        "List the usage and quota of all buckets."
+    )
+    {
+        Query = [Limit, After],
+    };
+
+    public static readonly AdminRoute<QuotaView> GetQuota = new(
+        "GET /admin/buckets/{bucket}/quota",
+        "Get a bucket's usage and quota."
+    );
+
+    public static readonly AdminRoute<QuotaLimits, QuotaView> PutQuota = new(
+        "PUT /admin/buckets/{bucket}/quota",
+        "Replace a bucket's quota. A null or omitted field means no limit."
+    );
+
+    public static readonly AdminRoute<NoContent> DeleteQuota = new(
+        "DELETE /admin/buckets/{bucket}/quota",
+        "Remove a bucket's quota."
+    );
+
+    public IEnumerable<BoundRoute> Routes =>
+        [new(ListQuotas, ListAsync), new(GetQuota, GetAsync), new(PutQuota, PutAsync), new(DeleteQuota, DeleteAsync)];
 
     private async ValueTask<AdminResponse> ListAsync(AdminRequest request, CancellationToken cancellationToken)
     {

@@ -5,6 +5,7 @@ using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Rules.Clones;
 using BleepStore.S3.Rules.Replication;
 using BleepStore.Transfer.Replication;
+using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
 
@@ -23,29 +24,98 @@ internal sealed class ReplicationRoutes(
 
     private static readonly TimeSpan CountTimeout = TimeSpan.FromSeconds(5);
 
+    public static readonly AdminParameter Destination = Text("destination", "Only the destination with this ARN.");
+    public static readonly AdminParameter Replicas = Flag("replicas", "Include the bucket's replicas.");
+
+    public static readonly AdminRoute<ReplicationView> GetReplication = new(
+        "GET /admin/replication",
+        "Get the status of all destinations."
+    )
+    {
+        Query = [Destination],
+    };
+
+    public static readonly AdminRoute<ReplicationView> PauseReplication = new(
+        "POST /admin/replication/pause",
+        "Pause all destinations."
+    )
+    {
+        Query = [Destination],
+    };
+
+    public static readonly AdminRoute<ReplicationView> ResumeReplication = new(
+        "POST /admin/replication/resume",
+        "Resume all destinations, and declare that the store is not a copy."
+    )
+    {
+        Query = [Destination],
+    };
+
+    public static readonly AdminRoute<ReplicationView> GetBucketReplication = new(
+        "GET /admin/buckets/{bucket}/replication",
+        "Get the status of a bucket's destinations."
+    )
+    {
+        Query = [Destination],
+    };
+
+    public static readonly AdminRoute<FailurePage> ListReplicationFailures = new(
+        "GET /admin/buckets/{bucket}/replication/failures",
+        "List the failed changes."
+    )
+    {
+        Query = [Destination, Limit, After],
+    };
+
+    public static readonly AdminRoute<DifferencePage> ListReplicationDifferences = new(
+        "GET /admin/buckets/{bucket}/replication/differences",
+        "List the keys that differ at a destination."
+    )
+    {
+        Query = [Destination, Limit, After],
+    };
+
+    public static readonly AdminRoute<ReplicationView> PauseBucketReplication = new(
+        "POST /admin/buckets/{bucket}/replication/pause",
+        "Pause a bucket's destinations."
+    )
+    {
+        Query = [Destination],
+    };
+
+    public static readonly AdminRoute<ReplicationView> ResumeBucketReplication = new(
+        "POST /admin/buckets/{bucket}/replication/resume",
+        "Resume a bucket's destinations."
+    )
+    {
+        Query = [Destination],
+    };
+
+    public static readonly AdminRoute<ReplicationView> BackfillReplication = new(
+        "POST /admin/buckets/{bucket}/replication/backfill",
+        "Start queuing a bucket's existing versions."
+    )
+    {
+        Query = [Destination, Replicas],
+    };
+
     private delegate Task Change(
         BucketRecord bucket,
         ReplicationDestination destination,
         CancellationToken cancellationToken
     );
 
-    public IEnumerable<AdminRoute> Routes =>
+    public IEnumerable<BoundRoute> Routes =>
         [
-            new("GET", "/admin/replication", GetAsync),
-            new("POST", "/admin/replication/pause", (request, token) =>
-                ChangeAsync(request, control.PauseAsync, token)
-            ),
-            new("POST", "/admin/replication/resume", ResumeAllAsync),
-            new("GET", "/admin/buckets/{}/replication", GetAsync),
-            new("GET", "/admin/buckets/{}/replication/failures", ListFailuresAsync),
-            new("GET", "/admin/buckets/{}/replication/differences", ListDifferencesAsync),
-            new("POST", "/admin/buckets/{}/replication/pause", (request, token) =>
-                ChangeAsync(request, control.PauseAsync, token)
-            ),
-            new("POST", "/admin/buckets/{}/replication/resume", (request, token) =>
-                ChangeAsync(request, control.ResumeAsync, token)
-            ),
-            new("POST", "/admin/buckets/{}/replication/backfill", BackfillAsync),
+            new(GetReplication, GetAsync),
+            new(PauseReplication, (request, token) => ChangeAsync(request, control.PauseAsync, token)),
+            new(ResumeReplication, ResumeAllAsync),
+            new(GetBucketReplication, GetAsync),
+            new(ListReplicationFailures, ListFailuresAsync),
+            new(ListReplicationDifferences, ListDifferencesAsync),
+            new(PauseBucketReplication, (request, token) => ChangeAsync(request, control.PauseAsync, token)),
+            new(ResumeBucketReplication, (request, token) => ChangeAsync(request, control.ResumeAsync, token)),
+            new(BackfillReplication, BackfillAsync),
         ];
 
     private async ValueTask<AdminResponse> GetAsync(AdminRequest request, CancellationToken cancellationToken)

@@ -2,13 +2,27 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Rules.Replication;
 using BleepStore.Transfer.Replication;
+using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
 
 /// <summary>Leaves a failing version out of replication.</summary>
 internal sealed class ReplicationSkipRoutes(IMetadataStore metadata, ReplicationSkip skip) : IAdminRoutes
 {
-    public IEnumerable<AdminRoute> Routes => [new("POST", "/admin/buckets/{}/replication/skip", SkipAsync)];
+    public static readonly AdminRoute<SkipReport> SkipVersion = new(
+        "POST /admin/buckets/{bucket}/replication/skip",
+        "Leave the failed changes of one version out of replication."
+    )
+    {
+        Query =
+        [
+            RequiredText("key", "Key of the object."),
+            RequiredText("version_id", "ID of the version."),
+            ReplicationRoutes.Destination,
+        ],
+    };
+
+    public IEnumerable<BoundRoute> Routes => [new(SkipVersion, SkipAsync)];
 
     private async ValueTask<AdminResponse> SkipAsync(AdminRequest request, CancellationToken cancellationToken)
     {
@@ -19,7 +33,6 @@ internal sealed class ReplicationSkipRoutes(IMetadataStore metadata, Replication
             );
         }
 
-        request.Audit.Details.AddRange([("key", key), ("version_id", versionId)]);
         using var consistency = ReadConsistency.RequireLatest();
         if (await metadata.FindBucketAsync(request.Argument, cancellationToken) is not { } bucket)
         {
@@ -37,7 +50,9 @@ internal sealed class ReplicationSkipRoutes(IMetadataStore metadata, Replication
             if (await skip.RunAsync(bucket, destination, key, versionId, cancellationToken) is { } failure)
             {
                 skipped.Add(new SkippedVersion(destination.Arn, key, versionId, failure));
-                request.Audit.Details.Add(("destination", destination.Arn));
+
+                // The record already has the destination that the query names.
+                request.Audit.Details.Add(("destination", arn is null ? destination.Arn : null));
             }
         }
 

@@ -3,6 +3,7 @@ using BleepStore.Metadata;
 using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Identities;
+using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
 
@@ -14,12 +15,30 @@ internal sealed class ReplicationTargetRoutes(
     ServerDeclarations declarations
 ) : IAdminRoutes
 {
-    public IEnumerable<AdminRoute> Routes =>
-        [
-            new("GET", "/admin/replication/targets", ListAsync),
-            new("PUT", "/admin/replication/targets/{}", PutAsync),
-            new("DELETE", "/admin/replication/targets/{}", DeleteAsync),
-        ];
+    public static readonly AdminRoute<TargetList> ListTargets = new(
+        "GET /admin/replication/targets",
+        "List the remote targets, without their secret keys."
+    );
+
+    public static readonly AdminRoute<NewTarget, RemoteTarget> PutTarget = new(
+        "PUT /admin/replication/targets/{target}",
+        "Define a remote target."
+    )
+    {
+        Query = [Flag("replace", "Replace an existing target.")],
+        AuditedFields = ["access_key", "bucket"],
+    };
+
+    public static readonly AdminRoute<NoContent> DeleteTarget = new(
+        "DELETE /admin/replication/targets/{target}",
+        "Remove a remote target."
+    )
+    {
+        Query = [Flag("force", "Remove it even if a rule uses it.")],
+    };
+
+    public IEnumerable<BoundRoute> Routes =>
+        [new(ListTargets, ListAsync), new(PutTarget, PutAsync), new(DeleteTarget, DeleteAsync)];
 
     private async ValueTask<AdminResponse> ListAsync(AdminRequest request, CancellationToken cancellationToken)
     {

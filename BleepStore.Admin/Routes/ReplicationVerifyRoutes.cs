@@ -6,6 +6,7 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Rules.Replication;
 using BleepStore.Transfer.Replication;
+using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
 
@@ -15,14 +16,30 @@ internal sealed class ReplicationVerifyRoutes(IMetadataStore metadata, Replicati
     /// <summary>The last line of a complete report.</summary>
     public const string End = "end";
 
-    public IEnumerable<AdminRoute> Routes =>
+    private static readonly AdminParameter Data = Flag("data", "Also read and hash the data on both sides.");
+
+    public static readonly AdminRoute<VerifyLine> VerifyReplication = new(
+        "GET /admin/buckets/{bucket}/replication/verify",
+        "Compare a bucket with its destinations."
+    )
+    {
+        Query = [Prefix, Data, ReplicationRoutes.Destination, ReplicationRoutes.Replicas],
+        IsStream = true,
+    };
+
+    public static readonly AdminRoute<VerifyLine> ResyncReplication = new(
+        "POST /admin/buckets/{bucket}/replication/resync",
+        "Compare a bucket with its destinations, and queue the versions that differ."
+    )
+    {
+        Query = [Prefix, Data, ReplicationRoutes.Destination, ReplicationRoutes.Replicas],
+        IsStream = true,
+    };
+
+    public IEnumerable<BoundRoute> Routes =>
         [
-            new("GET", "/admin/buckets/{}/replication/verify", (request, token) =>
-                StartAsync(request, repairs: false, token)
-            ),
-            new("POST", "/admin/buckets/{}/replication/resync", (request, token) =>
-                StartAsync(request, repairs: true, token)
-            ),
+            new(VerifyReplication, (request, token) => StartAsync(request, repairs: false, token)),
+            new(ResyncReplication, (request, token) => StartAsync(request, repairs: true, token)),
         ];
 
     private async ValueTask<AdminResponse> StartAsync(

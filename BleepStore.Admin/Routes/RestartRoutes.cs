@@ -40,10 +40,13 @@ internal sealed record ServerRestartView(string? Node, string Result, RestartFai
 /// <summary>The route that runs the restart check on this server, or on every node of its cluster. It changes nothing, so it is a GET.</summary>
 internal sealed class RestartRoutes(OpenedStore store, RestartMonitor? monitor = null) : IAdminRoutes
 {
-    public const string Path = "/admin/restart-check";
+    public static readonly AdminRoute<RestartView> CheckRestart = new(
+        "GET /admin/restart-check",
+        "Check whether a restart would succeed."
+    );
 
-    public IEnumerable<AdminRoute> Routes =>
-        [new("GET", Path, async (_, token) => AdminResponse.Ok(new RestartView(await CheckAllAsync(token))))];
+    public IEnumerable<BoundRoute> Routes =>
+        [new(CheckRestart, async (_, token) => AdminResponse.Ok(new RestartView(await CheckAllAsync(token))))];
 
     private static ServerRestartView ViewOf(string? node, RestartReport report) =>
         new(node, report.Result, report.Failures, report.Warnings)

@@ -37,11 +37,27 @@ internal sealed record RestoreRequest : BackupTargetRequest
 internal sealed class RestoreRoutes(BucketRestoreJobs jobs, BackupOptions options, HostEnvironmentValues environment)
     : IAdminRoutes
 {
-    public IEnumerable<AdminRoute> Routes =>
+    public static readonly AdminRoute<RestoreRequest, RestoreView> StartRestore = new(
+        "POST /admin/restore",
+        "Start restoring a bucket or prefix from a backup."
+    )
+    {
+        AuditedFields = ["target", "access_key", "bucket", "prefix", "snapshot", "to_bucket", "rate"],
+        Statuses = [StatusCodes.Status202Accepted],
+    };
+
+    public static readonly AdminRoute<RestoreView> GetRestore = new(
+        "GET /admin/restore",
+        "Get the progress and result of the restore."
+    );
+
+    public static readonly AdminRoute<RestoreView> StopRestore = new("DELETE /admin/restore", "Stop the restore.");
+
+    public IEnumerable<BoundRoute> Routes =>
         [
-            new("POST", "/admin/restore", StartAsync),
-            new("GET", "/admin/restore", (_, _) => ValueTask.FromResult(AdminResponse.Ok(View()))),
-            new("DELETE", "/admin/restore", StopAsync),
+            new(StartRestore, StartAsync),
+            new(GetRestore, (_, _) => ValueTask.FromResult(AdminResponse.Ok(View()))),
+            new(StopRestore, StopAsync),
         ];
 
     [SuppressMessage("Reliability", "CA2000", Justification = "The job disposes the target.")]
@@ -106,9 +122,14 @@ internal sealed class RestoreRoutes(BucketRestoreJobs jobs, BackupOptions option
     {
         // Read the run's state before its result. In the opposite order, the run could finish between the two reads, and the response would
         // show a finished run with a partial result.
-        var run = IntegrityRoutes.View(jobs.Slot.Run);
+        var run = RunStatus.Of(jobs.Slot.Run);
         return new RestoreView(jobs.Report?.Target, jobs.Report?.Snapshot, run, jobs.Report?.ToResult());
     }
 
-    internal sealed record RestoreView(string? Target, string? Snapshot, object Restore, BucketRestoreResult? Result);
+    internal sealed record RestoreView(
+        string? Target,
+        string? Snapshot,
+        RunStatus Restore,
+        BucketRestoreResult? Result
+    );
 }

@@ -35,9 +35,16 @@ internal sealed partial class RewindJson : JsonSerializerContext;
 /// <summary>Rewinds a bucket or prefix, and streams the progress as JSON Lines.</summary>
 internal sealed class RewindRoutes(IMetadataStore metadata, BucketRewind rewind, TimeProvider time) : IAdminRoutes
 {
-    public const string Path = "/admin/buckets/rewind";
+    public static readonly AdminRoute<RewindRequest, RewindLine> RewindBucket = new(
+        "POST /admin/buckets/rewind",
+        "Return a versioned bucket or prefix to an earlier time."
+    )
+    {
+        AuditedFields = ["bucket", "to", "prefix", "keep_after"],
+        IsStream = true,
+    };
 
-    public IEnumerable<AdminRoute> Routes => [new("POST", Path, RewindAsync)];
+    public IEnumerable<BoundRoute> Routes => [new(RewindBucket, RewindAsync)];
 
     private async ValueTask<AdminResponse> RewindAsync(AdminRequest request, CancellationToken cancellationToken)
     {

@@ -4,6 +4,7 @@ using BleepStore.Provisioning.RootKeys;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.KeyServices;
 using BleepStore.S3.Rules.Encryption;
+using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
 
@@ -17,12 +18,27 @@ internal sealed class RootKeyRoutes(
     KeyServiceMonitor? monitor = null
 ) : IAdminRoutes
 {
-    public IEnumerable<AdminRoute> Routes =>
+    public static readonly AdminRoute<RootKeyView> GetRootKey = new(
+        "GET /admin/root-key",
+        "Get the ID and source of the root key."
+    );
+
+    public static readonly AdminRoute<RootKeyView> RotateRootKey = new(
+        "POST /admin/root-key/rotate",
+        "Rotate the root key."
+    )
+    {
+        Query =
         [
-            new("GET", "/admin/root-key", async (_, token) =>
-                AdminResponse.Ok(await ViewAsync(rewrapped: null, token))
-            ),
-            new("POST", "/admin/root-key/rotate", RotateAsync),
+            Flag("force", "Rotate a key file although stopped servers share the store."),
+            Flag("store_key", "Also use a new store key for new SSE-S3 objects."),
+        ],
+    };
+
+    public IEnumerable<BoundRoute> Routes =>
+        [
+            new(GetRootKey, async (_, token) => AdminResponse.Ok(await ViewAsync(rewrapped: null, token))),
+            new(RotateRootKey, RotateAsync),
         ];
 
     private async ValueTask<AdminResponse> RotateAsync(AdminRequest request, CancellationToken cancellationToken)

@@ -17,11 +17,21 @@ internal sealed class ServerRoutes(
     TimeProvider time
 ) : IAdminRoutes
 {
+    public static readonly AdminRoute<ServerStatus> GetStatus = new(
+        "GET /admin/status",
+        "Get this server's version, readiness and totals."
+    );
+
+    public static readonly AdminRoute<SettingsView> GetConfiguration = new(
+        "GET /admin/config",
+        "Get the value and source of each setting, without secrets."
+    );
+
     private readonly DateTimeOffset _startedAt = time.GetUtcNow();
     private readonly long _started = time.GetTimestamp();
 
-    public IEnumerable<AdminRoute> Routes =>
-        [new("GET", "/admin/status", GetStatusAsync), new("GET", "/admin/config", GetConfigurationAsync)];
+    public IEnumerable<BoundRoute> Routes =>
+        [new(GetStatus, GetStatusAsync), new(GetConfiguration, GetConfigurationAsync)];
 
     private async ValueTask<AdminResponse> GetStatusAsync(AdminRequest request, CancellationToken cancellationToken)
     {

@@ -6,6 +6,7 @@ using BleepStore.Configuration;
 using BleepStore.Metadata;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Signatures;
+using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
 
@@ -21,10 +22,17 @@ internal sealed partial class SiteJson : JsonSerializerContext;
 internal sealed class SiteRoutes(IMetadataStore metadata, RootKey rootKey, BleepStoreOptions options, RootAccount root)
     : IAdminRoutes
 {
-    public const string Path = "/admin/site/inventory";
+    public static readonly AdminRoute<SiteItem> GetSiteInventory = new(
+        "GET /admin/site/inventory",
+        "Stream the identities and settings that two sites should agree on."
+    )
+    {
+        Query = [RequiredText("salt", "16 to 256 random characters that key the fingerprints.")],
+        IsStream = true,
+    };
 
-    public IEnumerable<AdminRoute> Routes =>
-        [new("GET", Path, (request, _) => ValueTask.FromResult(Respond(request.Query("salt"))))];
+    public IEnumerable<BoundRoute> Routes =>
+        [new(GetSiteInventory, (request, _) => ValueTask.FromResult(Respond(request.Query("salt"))))];
 
     private AdminResponse Respond(string? salt) =>
         salt is { Length: >= 16 and <= 256 }

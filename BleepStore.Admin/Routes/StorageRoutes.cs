@@ -13,6 +13,7 @@ using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Status;
 using BleepStore.Storage.Tiers;
 using BleepStore.Transfer.Moves;
+using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
 
@@ -35,19 +36,64 @@ internal sealed class StorageRoutes(
     MetadataSnapshots? snapshots = null
 ) : IAdminRoutes
 {
-    public const string ClaimAllPath = "/admin/storage/claim-all";
-    public const string ResumeExpirationPath = "/admin/storage/resume-expiration";
+    private static readonly AdminParameter Tier = Text("tier", "Act on this tier instead of the primary storage.");
 
-    public IEnumerable<AdminRoute> Routes =>
+    public static readonly AdminRoute<OwnershipView> GetOwnership = new(
+        "GET /admin/storage",
+        "Check whether the server's database owns the storage."
+    );
+
+    public static readonly AdminRoute<OwnershipView> ClaimStorage = new(
+        "POST /admin/storage/claim",
+        "Make the server's database the owner of the storage."
+    )
+    {
+        Query = [Flag("force", "Claim a tier even if its location is empty."), Tier],
+    };
+
+    public static readonly AdminRoute<ClaimReport> ClaimStore = new(
+        "POST /admin/storage/claim-all",
+        "Make a moved or restored store replace its original."
+    )
+    {
+        Query = [DryRun],
+    };
+
+    public static readonly AdminRoute<OwnershipView> ResumeExpiration = new(
+        "POST /admin/storage/resume-expiration",
+        "End the lifecycle hold of a restored store."
+    );
+
+    public static readonly AdminRoute<OrphanLine> ListOrphans = new(
+        "GET /admin/orphans",
+        "List the blobs that the metadata does not reference."
+    )
+    {
+        Query = [Tier],
+        IsStream = true,
+        LastLineType = typeof(OrphanSummary),
+    };
+
+    public static readonly AdminRoute<OrphanLine> PurgeOrphans = new(
+        "DELETE /admin/orphans",
+        "Delete the blobs that the metadata does not reference."
+    )
+    {
+        Query = [DryRun, Flag("include_foreign", "Also delete orphans of unknown origin."), Tier],
+        IsStream = true,
+        LastLineType = typeof(OrphanSummary),
+    };
+
+    public IEnumerable<BoundRoute> Routes =>
         [
-            new("GET", "/admin/storage", ShowAsync),
-            new("POST", "/admin/storage/claim", ClaimAsync),
-            new("POST", ClaimAllPath, ClaimAllAsync),
-            new("POST", ResumeExpirationPath, ResumeExpirationAsync),
-            new("GET", "/admin/orphans", (request, _) =>
+            new(GetOwnership, ShowAsync),
+            new(ClaimStorage, ClaimAsync),
+            new(ClaimStore, ClaimAllAsync),
+            new(ResumeExpiration, ResumeExpirationAsync),
+            new(ListOrphans, (request, _) =>
                 ValueTask.FromResult(Scan(FindTier(request), includeForeign: true, delete: false))
             ),
-            new("DELETE", "/admin/orphans", PurgeAsync),
+            new(PurgeOrphans, PurgeAsync),
         ];
 
     private static bool ParseFlag(AdminRequest request, string name) =>

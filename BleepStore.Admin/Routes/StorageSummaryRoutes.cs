@@ -26,8 +26,18 @@ internal sealed class StorageSummaryRoutes(
         "tiers",
     ];
 
-    public IEnumerable<AdminRoute> Routes =>
-        [new("GET", "/admin/storage/status", GetStatusAsync), new("GET", "/admin/storage/stats", GetStatsAsync)];
+    public static readonly AdminRoute<BackendStatus> GetStorageStatus = new(
+        "GET /admin/storage/status",
+        "Get the storage backend and its state."
+    );
+
+    public static readonly AdminRoute<StoreTotals> GetStorageStats = new(
+        "GET /admin/storage/stats",
+        "Count the objects, bytes, buckets and multipart uploads."
+    );
+
+    public IEnumerable<BoundRoute> Routes =>
+        [new(GetStorageStatus, GetStatusAsync), new(GetStorageStats, GetStatsAsync)];
 
     private async ValueTask<AdminResponse> GetStatusAsync(AdminRequest request, CancellationToken cancellationToken)
     {

@@ -6,7 +6,12 @@ namespace BleepStore.Admin.Routes;
 /// <summary>Handles <c>GET /admin/tasks/{id}</c>, which reports the outcome of an asynchronous write.</summary>
 internal sealed class TaskRoutes(WriteQueue writes) : IAdminRoutes
 {
-    public IEnumerable<AdminRoute> Routes => [new("GET", "/admin/tasks/{}", ShowAsync)];
+    public static readonly AdminRoute<TaskView> GetTask = new(
+        "GET /admin/tasks/{task}",
+        "Get the state of an asynchronous write."
+    );
+
+    public IEnumerable<BoundRoute> Routes => [new(GetTask, ShowAsync)];
 
     private async ValueTask<AdminResponse> ShowAsync(AdminRequest request, CancellationToken cancellationToken) =>
         await writes.FindAsync(request.Argument, cancellationToken) is { } outcome

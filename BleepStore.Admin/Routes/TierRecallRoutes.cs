@@ -40,11 +40,18 @@ internal sealed class TierRecallRoutes(
     TierRecall recall
 ) : IAdminRoutes
 {
-    public const string Path = "/admin/tiers/recall";
-
     private const string Standard = "STANDARD";
 
-    public IEnumerable<AdminRoute> Routes => [new("POST", Path, RecallAsync)];
+    public static readonly AdminRoute<RecallRequest, RecallLine> RecallTier = new(
+        "POST /admin/tiers/recall",
+        "Move data out of a tier."
+    )
+    {
+        AuditedFields = ["tier", "bucket", "prefix", "to"],
+        IsStream = true,
+    };
+
+    public IEnumerable<BoundRoute> Routes => [new(RecallTier, RecallAsync)];
 
     private async ValueTask<AdminResponse> RecallAsync(AdminRequest request, CancellationToken cancellationToken)
     {

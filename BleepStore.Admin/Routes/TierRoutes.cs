@@ -5,12 +5,10 @@ namespace BleepStore.Admin.Routes;
 /// <summary>The <c>/admin/tiers</c> route.</summary>
 internal sealed class TierRoutes(TierReporter reporter) : IAdminRoutes
 {
-    public IEnumerable<AdminRoute> Routes =>
-        [
-            new("GET", "/admin/tiers", async (_, token) =>
-                AdminResponse.Ok(new TiersView(await reporter.ListAsync(token)))
-            ),
-        ];
+    public static readonly AdminRoute<TiersView> ListTiers = new("GET /admin/tiers", "Get the status of each tier.");
+
+    public IEnumerable<BoundRoute> Routes =>
+        [new(ListTiers, async (_, token) => AdminResponse.Ok(new TiersView(await reporter.ListAsync(token))))];
 
     /// <summary>The tiers, in the order of the configuration.</summary>
     internal sealed record TiersView(TierView[] Tiers);

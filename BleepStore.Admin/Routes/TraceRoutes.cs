@@ -3,17 +3,33 @@ using System.IO.Pipelines;
 using System.Text.Json;
 using BleepStore.Configuration.Values;
 using BleepStore.S3.Pipeline.Live;
+using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
 
 /// <summary>The route that streams the requests of all servers as they finish.</summary>
 internal sealed class TraceRoutes(LiveRequests requests, TraceStream stream) : IAdminRoutes
 {
-    public const string Path = "/admin/trace";
-
     private const int MaxFilterLength = 512;
 
-    public IEnumerable<AdminRoute> Routes => [new("GET", Path, (request, _) => ValueTask.FromResult(Watch(request)))];
+    public static readonly AdminRoute<TraceLine> TraceRequests = new(
+        "GET /admin/trace",
+        "Stream the requests of all servers as they finish."
+    )
+    {
+        Query =
+        [
+            Text("bucket", "Only requests for this bucket."),
+            Text("user", "Only this user name, access key or ARN, or anonymous."),
+            Text("slower_than", "Only requests that took at least this long, such as 250ms."),
+            Flag("errors", "Only failed requests."),
+            Flag("earlier", "Start with the recent failures."),
+            Flag("headers", "Include queries and headers, without secrets."),
+        ],
+        IsStream = true,
+    };
+
+    public IEnumerable<BoundRoute> Routes => [new(TraceRequests, (request, _) => ValueTask.FromResult(Watch(request)))];
 
     private static TraceFilter ReadFilter(AdminRequest request) =>
         Durations.TryParse(request.Query("slower_than") ?? "0", out var duration)

@@ -28,6 +28,6 @@ internal sealed class ReadConsistencySelector(BleepStoreOptions options)
     // Operators need the cluster status most when there is no quorum. A status request therefore reads its credentials from the local
     // replica.
     private static bool IsClusterStatus(HttpContext context) =>
-        context.Request.Path.Value == ClusterRoutes.StatusPath
+        context.Request.Path.Value == ClusterRoutes.GetClusterStatus.Path
         && context.Features.Get<ListenerFeature>() is { Kind: ListenerKind.Admin };
 }

@@ -1,14 +1,13 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net.Http.Json;
-using System.Text.Json;
 using BleepStore.Admin.Disks;
+using BleepStore.Admin.Routes;
 using BleepStore.Benchmarks.Load;
 using BleepStore.Benchmarks.Peers;
 using BleepStore.Benchmarks.Reports;
 using BleepStore.Benchmarks.Scale;
 using BleepStore.Benchmarks.Workloads;
-using BleepStore.Cli.Connection;
 using BleepStore.Cli.Disks;
 
 namespace BleepStore.Benchmarks.Rebuild;
@@ -155,8 +154,5 @@ internal sealed class RebuildRun(ScaleServer server, long sizeBytes, TextWriter 
     public void Dispose() => _admin.Dispose();
 
     private async Task<DisksView> ReadAsync(CancellationToken cancellationToken) =>
-        JsonSerializer.Deserialize(
-            await _admin.GetStringAsync(DisksUrl, cancellationToken),
-            ClientJson.Default.DisksView
-        )!;
+        ClientJson.Parse<DisksView>(await _admin.GetStringAsync(DisksUrl, cancellationToken));
 }

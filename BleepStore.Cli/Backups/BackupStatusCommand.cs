@@ -1,5 +1,7 @@
 using System.CommandLine;
+using System.Globalization;
 using System.Text.Json.Nodes;
+using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
 using BleepStore.Cli.Disks;
 using BleepStore.Common;
@@ -22,9 +24,8 @@ internal sealed class BackupStatusCommand(CommandBuilder cli)
 
     private async Task<int> RunAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
-        var json = await client.SendAsync(HttpMethods.Get, "/admin/backup", body: null, cancellationToken);
-        var view = JsonNode.Parse(json)!.AsObject();
-        if (!view.ContainsKey("schedule"))
+        var (view, json) = await client.CallAsync(BackupRoutes.GetBackup.Call(), cancellationToken);
+        if (!JsonNode.Parse(json)!.AsObject().ContainsKey("schedule"))
         {
             throw new CommandException(
                 ExitCodes.Failure,
@@ -33,24 +34,24 @@ internal sealed class BackupStatusCommand(CommandBuilder cli)
         }
 
         await cli.PrintAsync(parsed.GetValue(_json) ? json : Describe(view));
-        return view["problem"] is null ? ExitCodes.Success : ExitCodes.Failure;
+        return view.Problem is null ? ExitCodes.Success : ExitCodes.Failure;
     }
 
-    private static string Describe(JsonObject view)
+    private static string Describe(BackupRoutes.BackupView view)
     {
-        var run = view["backup"]!;
-        var scheduleText = view["schedule"] is { } schedule
-            ? $"Every {schedule["interval"]} to {schedule["target"]}, keeping {schedule["keep"]?.ToString() ?? "all"} snapshots"
+        var run = JsonObject.Create(view.Backup.Json)!;
+        var scheduleText = view.Schedule is { } schedule
+            ? $"Every {schedule.Interval} to {schedule.Target}, keeping {schedule.Keep?.ToString(CultureInfo.InvariantCulture) ?? "all"} snapshots"
             : "Off. Set backup.target and backup.interval to turn it on.";
-        var lastBackup = (DateTimeOffset?)view["last_success"] is { } time
+        var lastBackup = view.LastSuccess is { } time
             ? DiskTable.Time(time)
             : "None known to this server. 'bleepstore backup list' reads the target.";
-        var latestRun = view["target"] is { } target
+        var latestRun = view.Target is { } target
             ? $"{run["state"]}, to {target}. {run["failure"]}"
             : "None since the server started";
         (string Label, string? Text)[] lines =
         [
-            ("Problem", (string?)view["problem"]),
+            ("Problem", view.Problem),
             ("Schedule", scheduleText),
             ("Last backup", lastBackup),
             ("Latest run", latestRun),

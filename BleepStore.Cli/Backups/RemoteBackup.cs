@@ -1,10 +1,9 @@
 using System.Globalization;
-using System.Text.Json;
+using System.Text.Json.Nodes;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Checks;
 using BleepStore.Cli.Connection;
 using BleepStore.Configuration.Values;
-using BleepStore.Maintenance.Integrity;
 using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Transfer.Backups;
@@ -27,7 +26,7 @@ internal sealed class RemoteBackup(ServerTarget target, BackupArguments argument
         using var client = await target.ConnectAsync(TextWriter.Null, stop);
         try
         {
-            _ = await client.SendAsync(HttpMethods.Get, "/admin/backup", body: null, stop);
+            _ = await client.SendAsync(BackupRoutes.GetBackup.Call(), stop);
         }
         catch (CommandException e) when (reason is not null && e.InnerException is HttpRequestException)
         {
@@ -46,7 +45,16 @@ internal sealed class RemoteBackup(ServerTarget target, BackupArguments argument
                 : null,
             Rate = settings.BytesPerSecond.ToString(CultureInfo.InvariantCulture),
         };
-        var (run, _) = await RunJobAsync(client, "backup", request, stop);
+        var start = BackupRoutes.StartBackup.Call((BackupRequest)await CompleteAsync(request, client.Server, stop));
+        var job = new RemoteJob<BackupRoutes.BackupView>(
+            "backup",
+            start,
+            BackupRoutes.GetBackup,
+            BackupRoutes.StopBackup,
+            view => view.Backup
+        );
+        var (run, reply) = await RemoteRun.RunAsync(client, report, report.Show, job, stop);
+        ShowSnapshot(reply.Value.Snapshot, reply.Value.Target);
         report.ShowSummary(run);
         return BackupCommand.ExitCodeOf(run);
     }
@@ -55,12 +63,20 @@ internal sealed class RemoteBackup(ServerTarget target, BackupArguments argument
     public async Task<int> RestoreAsync(RestoreRequest request, TextWriter output, CancellationToken stop)
     {
         using var client = await target.ConnectAsync(TextWriter.Null, stop);
-        var (run, view) = await RunJobAsync(client, "restore", request, stop);
-        var result = view.GetProperty("result").Deserialize(AdminJson.Default.BucketRestoreResult)!;
+        var start = RestoreRoutes.StartRestore.Call((RestoreRequest)await CompleteAsync(request, client.Server, stop));
+        var job = new RemoteJob<RestoreRoutes.RestoreView>(
+            "restore",
+            start,
+            RestoreRoutes.GetRestore,
+            RestoreRoutes.StopRestore,
+            view => view.Restore
+        );
+        var (run, reply) = await RemoteRun.RunAsync(client, report, report.Show, job, stop);
+        ShowSnapshot(reply.Value.Snapshot, reply.Value.Target);
         foreach (
             var line in arguments.IsJson
-                ? [JsonSerializer.Serialize(result, AdminJson.Default.BucketRestoreResult)]
-                : Describe(result, request.Overwrite)
+                ? [JsonNode.Parse(reply.Json)!["result"]!.ToJsonString()]
+                : Describe(reply.Value.Result!, request.Overwrite)
         )
         {
             await output.WriteLineAsync(line.AsMemory(), CancellationToken.None);
@@ -88,31 +104,12 @@ internal sealed class RemoteBackup(ServerTarget target, BackupArguments argument
                 ),
         ];
 
-    private async Task<(CheckRun Run, JsonElement View)> RunJobAsync(
-        AdminClient client,
-        string job,
-        BackupTargetRequest request,
-        CancellationToken stop
-    )
+    private void ShowSnapshot(string? snapshot, string? location)
     {
-        var body = JsonSerializer.Serialize(
-            await CompleteAsync(request, client.Server, stop),
-            request.GetType(),
-            AdminJson.Default
-        );
-        var (run, view) = await RemoteRun.RunAsync(
-            client,
-            report,
-            report.Show,
-            new RemoteJob(job, Query: "", body),
-            stop
-        );
-        if (view.GetProperty("snapshot").GetString() is { } snapshot)
+        if (snapshot is not null)
         {
-            report.ShowSnapshot(snapshot, view.GetProperty("target").GetString()!);
+            report.ShowSnapshot(snapshot, location!);
         }
-
-        return (run, view);
     }
 
     private async Task<BackupTargetRequest> CompleteAsync(

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
 using BleepStore.Cli.Declarations;
@@ -153,18 +152,12 @@ internal sealed class RewindCommand(CommandBuilder cli)
     )
     {
         using var signals = new StopSignals(cancellationToken);
-        var body = JsonSerializer.Serialize(request, AdminJson.Default.RewindRequest);
-        var lines = client.ReadLinesAsync(RewindRoutes.Path, signals.Stop, HttpMethods.Post, body);
+        var call = RewindRoutes.RewindBucket.Call(request);
         RewindStart? start = null;
         var problem = StreamedResult.ConnectionClosed;
         var isComplete = false;
         await foreach (
-            var (text, line) in StreamedResult.ReadAsync(
-                lines,
-                RewindJson.Default.RewindLine,
-                line => line.Summary is not null,
-                Unfinished
-            )
+            var (text, line) in client.StreamAsync(call, line => line.Summary is not null, Unfinished, signals.Stop)
         )
         {
             start = line.Start ?? start;

@@ -51,8 +51,8 @@ internal sealed class BucketCommands(CommandBuilder cli)
             cli.CreateAdmin("show", "Show a bucket's settings and usage.", [name], async (parsed, client, token) =>
             {
                 client.DisableTimeout();
-                var path = $"/admin/buckets/{Uri.EscapeDataString(CheckName(parsed.GetValue(name)!))}/settings";
-                return await cli.PrintAsync(await client.SendAsync(HttpMethods.Get, path, body: null, token));
+                var call = BucketSettingsRoutes.GetBucketSettings.Call(CheckName(parsed.GetValue(name)!));
+                return await cli.PrintAsync(await client.SendAsync(call, token));
             }),
             Request("delete", "Delete an empty bucket.", [name], async (connection, parsed, token) =>
             {
@@ -160,10 +160,9 @@ internal sealed class BucketCommands(CommandBuilder cli)
                     parsed.GetValue(bucket),
                     parsed.GetValue(dryRun)
                 );
-                var body = JsonSerializer.Serialize(request, AdminJson.Default.ReassignRequest);
                 client.DisableTimeout();
                 return await cli.PrintAsync(
-                    await client.SendAsync(HttpMethods.Post, "/admin/buckets/reassign", body, token)
+                    await client.SendAsync(BucketOwnerRoutes.ReassignBuckets.Call(request), token)
                 );
             }
         );

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Security.Cryptography;
-using System.Text.Json;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
 using BleepStore.Configuration;
@@ -105,31 +104,22 @@ internal sealed class BucketKeyOptions
         CancellationToken cancellationToken
     )
     {
-        var user = $"/admin/users/{Uri.EscapeDataString(key.User)}";
-        var body = JsonSerializer.Serialize(new IdentityRoutes.NewIdentity(key.User), AdminJson.Default.NewIdentity);
-        await client.SendAsync(HttpMethods.Post, "/admin/users", body, cancellationToken);
+        var users = IdentityDefinitions.Users;
+        await client.SendAsync(users.Create.Call(new(key.User)), cancellationToken);
         try
         {
             await client.SendAsync(
-                HttpMethods.Put,
-                $"{user}/policies?name=bucket-{key.Access}",
-                key.CreatePolicy(),
+                users.PutPolicy.Call(key.User, new(key.CreatePolicy())).With("name", $"bucket-{key.Access}"),
                 cancellationToken
             );
             await createBucket();
-            var created = JsonElement.Parse(
-                await client.SendAsync(HttpMethods.Post, $"{user}/keys", body: null, cancellationToken)
-            );
-            return key with
-            {
-                AccessKey = created.GetProperty("access_key").GetString()!,
-                SecretKey = created.GetProperty("secret_key").GetString()!,
-            };
+            var (created, _) = await client.CallAsync(IdentityRoutes.CreateUserKey.Call(key.User), cancellationToken);
+            return key with { AccessKey = created.AccessKey, SecretKey = created.SecretKey };
         }
         catch (Exception)
         {
             await (
-                (Task)client.SendAsync(HttpMethods.Delete, $"{user}?force=true", body: null, CancellationToken.None)
+                (Task)client.SendAsync(users.Delete.Call(key.User).With("force", value: true), CancellationToken.None)
             ).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw;
         }

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
 using BleepStore.Cli.Disks;
@@ -54,18 +53,12 @@ internal sealed class BucketSpaceCommand(CommandBuilder cli)
     private async Task<int> RunAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
         var (bucket, prefix) = BucketFolder.Parse(parsed.GetRequiredValue(_folder));
-        var limit = parsed.GetValue(_limit) is { } count
-            ? "&limit=" + count.ToString(CultureInfo.InvariantCulture)
-            : "";
+        var call = BucketSpaceRoutes
+            .GetBucketSpace.Call(bucket)
+            .With("prefix", prefix)
+            .With("limit", parsed.GetValue(_limit)?.ToString(CultureInfo.InvariantCulture));
         client.DisableTimeout();
-        var json = await client.SendAsync(
-            HttpMethods.Get,
-            $"/admin/buckets/{Uri.EscapeDataString(bucket)}/space?prefix={Uri.EscapeDataString(prefix)}{limit}",
-            null,
-            cancellationToken
-        );
-        return await cli.PrintAsync(
-            parsed.GetValue(_json) ? json : Format(JsonSerializer.Deserialize(json, ClientJson.Default.SpaceView)!)
-        );
+        var (view, json) = await client.CallAsync(call, cancellationToken);
+        return await cli.PrintAsync(parsed.GetValue(_json) ? json : Format(view));
     }
 }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
 using BleepStore.Common;
@@ -18,14 +17,14 @@ internal sealed class QuotaCommands(CommandBuilder cli)
         new("quota", "Show bucket usage and manage quotas.")
         {
             Request("list", "List the usage and quota of all buckets in all accounts.", [], (_, client, token) =>
-                client.ListAsync("/admin/quotas", "buckets", "next_after", token)
+                client.ListAsync(QuotaRoutes.ListQuotas.Call(), token)
             ),
             Request("show", "Show a bucket's usage and quota.", [_bucket], (parsed, client, token) =>
-                client.SendAsync(HttpMethods.Get, PathOf(parsed), body: null, token)
+                client.SendAsync(QuotaRoutes.GetQuota.Call(parsed.GetValue(_bucket)), token)
             ),
             Set(),
             Request("clear", "Remove a bucket's quota.", [_bucket], (parsed, client, token) =>
-                client.SendAsync(HttpMethods.Delete, PathOf(parsed), body: null, token)
+                client.SendAsync(QuotaRoutes.DeleteQuota.Call(parsed.GetValue(_bucket)), token)
             ),
         };
 
@@ -54,26 +53,16 @@ internal sealed class QuotaCommands(CommandBuilder cli)
                     throw new CommandException(ExitCodes.Usage, "Pass --max-bytes, --max-objects or both.");
                 }
 
-                var current = JsonSerializer.Deserialize(
-                    await client.SendAsync(HttpMethods.Get, PathOf(parsed), body: null, token),
-                    AdminJson.Default.QuotaView
-                )!;
+                var bucket = parsed.GetRequiredValue(_bucket);
+                var (current, _) = await client.CallAsync(QuotaRoutes.GetQuota.Call(bucket), token);
                 var limits = new QuotaRoutes.QuotaLimits(
                     hasBytes ? maxBytes : current.MaxBytes,
                     hasObjects ? maxObjects : current.MaxObjects
                 );
-                return await client.SendAsync(
-                    HttpMethods.Put,
-                    PathOf(parsed),
-                    JsonSerializer.Serialize(limits, AdminJson.Default.QuotaLimits),
-                    token
-                );
+                return await client.SendAsync(QuotaRoutes.PutQuota.Call(bucket, limits), token);
             }
         );
     }
-
-    private string PathOf(ParseResult parsed) =>
-        $"/admin/buckets/{Uri.EscapeDataString(parsed.GetRequiredValue(_bucket))}/quota";
 
     private Command Request(
         string name,

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net;
-using System.Text.Json;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
 using BleepStore.Configuration;
@@ -14,7 +13,7 @@ internal sealed class OnlineCheck(CommandBuilder cli, CheckPlan plan, CheckResul
     private readonly HashSet<string> _offlineDisks = new(StringComparer.Ordinal);
 
     // Once the summary names offline disks, the passes need not repeat that.
-    private string OfflineQuery => _offlineDisks.Count > 0 ? $"&{NodeScrubs.OmitOffline}=true" : "";
+    private bool OmitsOffline => _offlineDisks.Count > 0;
 
     public async Task<int> RunAsync(ServerTarget target, CancellationToken stop)
     {
@@ -67,16 +66,23 @@ internal sealed class OnlineCheck(CommandBuilder cli, CheckPlan plan, CheckResul
 
         Task VerifyReplicaAsync(string node)
         {
-            var job = new RemoteJob("fsck", Query: "") { Name = $"node {node}", Node = node };
+            var job = Fsck(IntegrityRoutes.StartFsck.Call()) with { Name = $"node {node}", Node = node };
             return CoverAsync($"the metadata replica on node {node}", RunPassAsync(client, job, stop), stop);
         }
     }
 
-    private static async Task<string?> FindAsync(AdminClient client, string path, CancellationToken stop)
+    private static RemoteJob<RunStatus> Fsck(RouteCall<RunStatus> start) =>
+        new("fsck", start, IntegrityRoutes.GetFsck, IntegrityRoutes.StopFsck, run => run);
+
+    private static async Task<AdminReply<T>?> FindAsync<T>(
+        AdminClient client,
+        AdminRoute<T> route,
+        CancellationToken stop
+    )
     {
         try
         {
-            return await client.SendAsync(HttpMethods.Get, path, body: null, stop);
+            return await client.CallAsync(route.Call(), stop);
         }
         catch (CommandException e)
             when (e.InnerException is HttpRequestException { StatusCode: HttpStatusCode.NotFound })
@@ -91,9 +97,9 @@ internal sealed class OnlineCheck(CommandBuilder cli, CheckPlan plan, CheckResul
     // Records what the server cannot check.
     private async Task<IntegrityRoutes.ScopeView> ReadScopeAsync(AdminClient client, CancellationToken stop)
     {
-        if (await FindAsync(client, IntegrityRoutes.ScopePath, stop) is not { } json)
+        if (await FindAsync(client, IntegrityRoutes.GetCheckScope, stop) is not { Value: var scope })
         {
-            if (await FindAsync(client, ClusterRoutes.StatusPath, stop) is not null)
+            if (await FindAsync(client, ClusterRoutes.GetClusterStatus, stop) is not null)
             {
                 result.AddGap("the other nodes were not checked, because this node runs an earlier release");
             }
@@ -101,7 +107,6 @@ internal sealed class OnlineCheck(CommandBuilder cli, CheckPlan plan, CheckResul
             return new IntegrityRoutes.ScopeView([], [], []);
         }
 
-        var scope = JsonSerializer.Deserialize(json, ClientJson.Default.ScopeView)!;
         if (Array.FindAll(scope.OfflineDisks, _offlineDisks.Add) is [_, ..] disks)
         {
             result.AddGap($"these disks are offline and were not checked: {string.Join(", ", disks)}");
@@ -112,11 +117,14 @@ internal sealed class OnlineCheck(CommandBuilder cli, CheckPlan plan, CheckResul
 
     private Task CompareAsync(AdminClient client, CancellationToken stop)
     {
-        var query = plan.Scrub.ReadsTiers ? "?tiers=true" : "?tiers=false";
-        return RunPassAsync(client, new RemoteJob("fsck", query + OfflineQuery) { Name = plan.Name }, stop);
+        var start = IntegrityRoutes
+            .StartFsck.Call()
+            .With("tiers", plan.Scrub.ReadsTiers)
+            .With(NodeScrubs.OmitOffline, OmitsOffline);
+        return RunPassAsync(client, Fsck(start) with { Name = plan.Name }, stop);
     }
 
-    private async Task RunPassAsync(AdminClient client, RemoteJob job, CancellationToken stop) =>
+    private async Task RunPassAsync<T>(AdminClient client, RemoteJob<T> job, CancellationToken stop) =>
         result.Add((await RemoteRun.RunAsync(client, result.Report, result.Show, job, stop)).Run);
 
     // A pass that cannot run leaves a gap, but does not end the other passes.
@@ -139,10 +147,20 @@ internal sealed class OnlineCheck(CommandBuilder cli, CheckPlan plan, CheckResul
     private async Task ScrubAsync(AdminClient client, string? node, CancellationToken stop)
     {
         // A resumed scrub would report "no damage found" for data that it did not read. Without --rate, scrub.rate protects the clients.
-        var query = plan.Scrub.WithChecksums ? "?restart=true&checksums=true" : "?restart=true";
-        query += plan.Scrub.ReadsTiers ? "&tiers=true" : "";
-        query += plan.HasRate ? string.Create(CultureInfo.InvariantCulture, $"&rate={plan.Scrub.BytesPerSecond}") : "";
-        var job = new RemoteJob("scrub", query + OfflineQuery)
+        var start = IntegrityRoutes
+            .StartScrub.Call()
+            .With("restart", value: true)
+            .With("checksums", plan.Scrub.WithChecksums)
+            .With("tiers", plan.Scrub.ReadsTiers)
+            .With("rate", plan.HasRate ? plan.Scrub.BytesPerSecond.ToString(CultureInfo.InvariantCulture) : null)
+            .With(NodeScrubs.OmitOffline, OmitsOffline);
+        var job = new RemoteJob<IntegrityRoutes.ScrubView>(
+            "scrub",
+            start,
+            IntegrityRoutes.GetScrub,
+            IntegrityRoutes.StopScrub,
+            view => view.Scrub
+        )
         {
             Name = node is null ? plan.Name : $"node {node}",
             Node = node,

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
 using BleepStore.Cli.Declarations;
@@ -23,8 +22,6 @@ namespace BleepStore.Cli.Clustering;
 /// <summary>The <c>cluster</c> commands, which show cluster status and change its membership.</summary>
 internal sealed class ClusterCommands(CommandBuilder cli)
 {
-    private const string NodesPath = "/admin/cluster/nodes";
-
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ResolveTimeout = TimeSpan.FromSeconds(2);
 
@@ -93,20 +90,18 @@ internal sealed class ClusterCommands(CommandBuilder cli)
             _ => settings,
         };
 
-    private static async Task<List<Member>> ListMembersAsync(AdminClient client, CancellationToken cancellationToken) =>
-        JsonNode
-            .Parse(await client.SendAsync("GET", NodesPath, body: null, cancellationToken))!
-            .AsArray()
-            .Select(node => new Member((string)node!["id"]!, (string)node["addr"]!, (string)node["state"]!))
-            .ToList();
+    private static async Task<List<ClusterNodeStatus>> ListMembersAsync(
+        AdminClient client,
+        CancellationToken cancellationToken
+    ) => [.. (await client.CallAsync(ClusterRoutes.ListNodes.Call(), cancellationToken)).Value];
 
     // With --json or --table, the plan is the whole output.
     private static string EndDryRun(ParseResult parsed) =>
         CommandConventions.FindFormat(parsed) is null ? PlanOptions.NothingChanged : "";
 
     // A name and an IP address can mean the same host. The name of a failed node may already lead to its replacement, so it is not resolved.
-    private static async Task<Member?> FindAtAsync(
-        List<Member> nodes,
+    private static async Task<ClusterNodeStatus?> FindAtAsync(
+        List<ClusterNodeStatus> nodes,
         string host,
         int port,
         CancellationToken cancellationToken
@@ -233,12 +228,7 @@ internal sealed class ClusterCommands(CommandBuilder cli)
     private async Task<string> AddAsync(AdminClient client, ParseResult parsed, CancellationToken cancellationToken)
     {
         var node = new ClusterRoutes.AddNodeRequest(parsed.GetValue(_address)!);
-        var response = await client.SendAsync(
-            "POST",
-            NodesPath,
-            JsonSerializer.Serialize(node, AdminJson.Default.AddNodeRequest),
-            cancellationToken
-        );
+        var response = await client.SendAsync(ClusterRoutes.AddNode.Call(node), cancellationToken);
         await ClusterStatusCommand.WriteWarningsAsync(cli.Errors, response);
         return response;
     }
@@ -313,8 +303,8 @@ internal sealed class ClusterCommands(CommandBuilder cli)
         return added ?? await AddAsync(client, parsed, cancellationToken);
     }
 
-    private string UrlOf(ParseResult parsed, string suffix) =>
-        $"{NodesPath}/{Uri.EscapeDataString(parsed.GetValue(_node)!)}{suffix}?force={(parsed.GetValue(_force) ? "true" : "false")}";
+    private RouteCall<T> CallOf<T>(AdminRoute<T> route, ParseResult parsed) =>
+        route.Call(parsed.GetValue(_node)).With("force", parsed.GetValue(_force));
 
     private async Task PrintPlanAsync(
         AdminClient client,
@@ -329,17 +319,15 @@ internal sealed class ClusterCommands(CommandBuilder cli)
         client.DisableTimeout();
         try
         {
-            var planned = await client.SendAsync(
-                "GET",
-                UrlOf(parsed, "/removal-plan") + (isReplaced ? "&replace=true" : ""),
-                body: null,
+            var planned = await client.CallAsync(
+                CallOf(ClusterRoutes.PlanNodeRemoval, parsed).With("replace", isReplaced),
                 cancellationToken
             );
             if (isDryRun && CommandConventions.FindFormat(parsed) is not null)
             {
-                await cli.PrintAsync(planned);
+                await cli.PrintAsync(planned.Json);
             }
-            else if (JsonSerializer.Deserialize(planned, ClientJson.Default.PlanResponse)!.Plan is { } plan)
+            else if (planned.Value.Plan is { } plan)
             {
                 await _plan.PrintAsync(plan, isDryRun ? cli.Output : cli.Errors);
             }
@@ -361,17 +349,16 @@ internal sealed class ClusterCommands(CommandBuilder cli)
         var stall = new StalledRepair();
         for (string[] reported = []; ; await Task.Delay(PollInterval, cancellationToken))
         {
-            var response = await client.SendAsync("DELETE", UrlOf(parsed, ""), body: null, cancellationToken);
-            var removal = JsonSerializer.Deserialize(response, AdminJson.Default.ClusterRemoval)!;
+            var (removal, response) = await client.CallAsync(
+                CallOf(ClusterRoutes.RemoveNode, parsed),
+                cancellationToken
+            );
             if (removal.WaitingFor.IsEmpty)
             {
                 return response;
             }
 
-            var disks = JsonSerializer.Deserialize(
-                await client.SendAsync("GET", DiskRoutes.ListPath, body: null, cancellationToken),
-                ClientJson.Default.DisksView
-            )!;
+            var (disks, _) = await client.CallAsync(DiskRoutes.ListDisks.Call(), cancellationToken);
             var atAddress =
                 disks.Repair?.Unreadable.Blobs > 0
                     ? (await ListMembersAsync(client, cancellationToken)).Find(node => node.Addr == name)
@@ -390,6 +377,4 @@ internal sealed class ClusterCommands(CommandBuilder cli)
             reported = lines;
         }
     }
-
-    private sealed record Member(string Id, string Addr, string State);
 }

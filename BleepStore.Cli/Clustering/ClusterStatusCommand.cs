@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
 using BleepStore.Cli.Disks;
 using BleepStore.Common;
@@ -79,7 +80,7 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
     }
 
     private static Task<string> QueryAsync(AdminClient client, CancellationToken cancellationToken) =>
-        client.SendAsync("GET", "/admin/cluster/status", body: null, cancellationToken);
+        client.SendAsync(ClusterRoutes.GetClusterStatus.Call(), cancellationToken);
 
     /// <summary>Queries the status. If it is healthy, has the shards on all nodes verified, because the status knows only of losses that were found.</summary>
     private static async Task<(string Response, string[] Problems)> CheckAsync(

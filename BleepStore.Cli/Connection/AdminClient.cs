@@ -40,49 +40,45 @@ internal sealed class AdminClient(
         _http = new HttpClient(_handler, disposeHandler: false) { Timeout = Timeout.InfiniteTimeSpan };
     }
 
-    /// <summary>Sends a request and returns the JSON response body, which may be empty.</summary>
-    /// <param name="pathAndQuery">The path and query string, already percent-encoded.</param>
-    /// <param name="body">The JSON request body, or null.</param>
+    /// <summary>Sends a request, and returns the response both parsed and as the server wrote it.</summary>
     /// <exception cref="CommandException">The server returned an error or was unreachable.</exception>
-    public async Task<string> SendAsync(
-        string method,
-        string pathAndQuery,
-        string? body,
-        CancellationToken cancellationToken
-    )
+    public async Task<AdminReply<T>> CallAsync<T>(RouteCall<T> call, CancellationToken cancellationToken)
     {
-        using var response = await OpenAsync(method, pathAndQuery, body, cancellationToken);
+        var json = await SendAsync(call, cancellationToken);
+        return new AdminReply<T>(ClientJson.Parse<T>(json), json);
+    }
+
+    /// <summary>Sends a request and returns the JSON response body, which may be empty.</summary>
+    /// <exception cref="CommandException">The server returned an error or was unreachable.</exception>
+    public async Task<string> SendAsync(RouteCall call, CancellationToken cancellationToken)
+    {
+        using var response = await OpenAsync(call, cancellationToken);
         return await ReadBodyAsync(response, cancellationToken);
     }
 
     /// <summary>Requests every page of a list, and returns JSON in the form of one page that holds all items.</summary>
-    /// <param name="itemsName">The property of a page that holds the items.</param>
-    /// <param name="nextName">The property of a page that holds the <c>after</c> parameter of the next page.</param>
+    /// <param name="call">A request whose response has one list of items, and one string with the position of the next page.</param>
     /// <exception cref="CommandException">The server returned an error or was unreachable.</exception>
-    public async Task<string> ListAsync(
-        string pathAndQuery,
-        string itemsName,
-        string nextName,
-        CancellationToken cancellationToken
-    )
+    public async Task<string> ListAsync(RouteCall call, CancellationToken cancellationToken)
     {
+        var fields = ClientJson.Options.GetTypeInfo(call.Route.ResponseType).Properties;
+        var itemsName = fields.Single(each => each.PropertyType != typeof(string)).Name;
+        var nextName = fields.Single(each => each.PropertyType == typeof(string)).Name;
         var text = new ArrayBufferWriter<byte>();
         await using var json = new Utf8JsonWriter(text, new JsonWriterOptions { Indented = true });
         json.WriteStartObject();
         json.WriteStartArray(itemsName);
-        var first = pathAndQuery + (pathAndQuery.Contains('?', StringComparison.Ordinal) ? "&" : "?") + "limit=1000";
+        var first = call.With("limit", "1000");
         for (var target = first; target is not null; )
         {
-            using var page = JsonDocument.Parse(
-                await SendAsync(HttpMethods.Get, target, body: null, cancellationToken)
-            );
+            using var page = JsonDocument.Parse(await SendAsync(target, cancellationToken));
             foreach (var item in page.RootElement.GetProperty(itemsName).EnumerateArray())
             {
                 item.WriteTo(json);
             }
 
             target = page.RootElement.GetProperty(nextName).GetString() is { } after
-                ? $"{first}&after={Uri.EscapeDataString(after)}"
+                ? first.With("after", after)
                 : null;
         }
 
@@ -94,16 +90,13 @@ internal sealed class AdminClient(
     }
 
     /// <summary>Streams response lines until the server closes the response or the caller cancels.</summary>
-    /// <param name="pathAndQuery">The path and query string, already percent-encoded.</param>
     /// <exception cref="CommandException">The server returned an error or was unreachable.</exception>
     public async IAsyncEnumerable<string> ReadLinesAsync(
-        string pathAndQuery,
-        [EnumeratorCancellation] CancellationToken cancellationToken,
-        string method = "GET",
-        string? body = null
+        RouteCall call,
+        [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        using var response = await OpenAsync(method, pathAndQuery, body, cancellationToken);
+        using var response = await OpenAsync(call, cancellationToken);
         using var reader = new StreamReader(await response.Content.ReadAsStreamAsync(cancellationToken));
         while (await reader.ReadLineAsync(cancellationToken) is { } line)
         {
@@ -122,7 +115,7 @@ internal sealed class AdminClient(
 
         try
         {
-            using var response = await RequestAsync(HttpMethods.Get, "/admin/storage", body: null, cancellationToken);
+            using var response = await RequestAsync(StorageRoutes.GetOwnership.Call(), cancellationToken);
             DataDirectoryCheck.Compare(options, _server, await ReadBodyAsync(response, cancellationToken));
             _isDataChecked = true;
         }
@@ -154,23 +147,13 @@ internal sealed class AdminClient(
         }
     }
 
-    private async Task<HttpResponseMessage> OpenAsync(
-        string method,
-        string pathAndQuery,
-        string? body,
-        CancellationToken cancellationToken
-    )
+    private async Task<HttpResponseMessage> OpenAsync(RouteCall call, CancellationToken cancellationToken)
     {
         await CheckDataDirectoryAsync(cancellationToken);
-        return await RequestAsync(method, pathAndQuery, body, cancellationToken);
+        return await RequestAsync(call, cancellationToken);
     }
 
-    private async Task<HttpResponseMessage> RequestAsync(
-        string method,
-        string pathAndQuery,
-        string? body,
-        CancellationToken cancellationToken
-    )
+    private async Task<HttpResponseMessage> RequestAsync(RouteCall call, CancellationToken cancellationToken)
     {
         if (!_isPortChecked)
         {
@@ -183,9 +166,9 @@ internal sealed class AdminClient(
             _isPortChecked = true;
         }
 
-        using var request = new HttpRequestMessage(HttpMethod.Parse(method), new Uri(_server, pathAndQuery));
-        var bytes = Encoding.UTF8.GetBytes(body ?? "");
-        if (body is not null)
+        using var request = new HttpRequestMessage(HttpMethod.Parse(call.Route.Method), new Uri(_server, call.Target));
+        var bytes = Encoding.UTF8.GetBytes(call.Body ?? "");
+        if (call.Body is not null)
         {
             request.Content = new ByteArrayContent(bytes);
             request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
@@ -296,3 +279,7 @@ internal sealed class AdminClient(
         }
     }
 }
+
+/// <summary>A response of the admin API.</summary>
+/// <param name="Json">The server's text, including the fields that this release does not know.</param>
+internal sealed record AdminReply<T>(T Value, string Json);

@@ -1,4 +1,4 @@
-using System.Text.Json;
+using BleepStore.Admin.Routes;
 using BleepStore.Cli.Checks;
 using BleepStore.Common;
 using BleepStore.Maintenance.Integrity;
@@ -7,11 +7,18 @@ using BleepStore.Provisioning.Startup;
 namespace BleepStore.Cli.Connection;
 
 /// <summary>A run to start on a server.</summary>
-/// <param name="Route">The name of the admin route, such as <c>backup</c>.</param>
-internal sealed record RemoteJob(string Route, string Query, string? Body = null)
+/// <param name="Kind">What runs, such as <c>backup</c>.</param>
+/// <param name="RunOf">Finds the run in a response.</param>
+internal sealed record RemoteJob<T>(
+    string Kind,
+    RouteCall<T> Start,
+    AdminRoute<T> Get,
+    AdminRoute<T> Stop,
+    Func<T, RunStatus> RunOf
+)
 {
     /// <summary>The name in the command's output.</summary>
-    public string Name { get; init; } = Route;
+    public string Name { get; init; } = Kind;
 
     /// <summary>The cluster node that does the work, or null for the server itself.</summary>
     public string? Node { get; init; }
@@ -26,26 +33,17 @@ internal static class RemoteRun
     private static readonly TimeSpan NodePollInterval = TimeSpan.FromSeconds(2);
 
     /// <summary>Returns the finished run and the server's last response.</summary>
-    public static async Task<(CheckRun Run, JsonElement View)> RunAsync(
+    public static async Task<(CheckRun Run, AdminReply<T> Reply)> RunAsync<T>(
         AdminClient client,
         CheckReport report,
         Action<Finding> onFinding,
-        RemoteJob job,
+        RemoteJob<T> job,
         CancellationToken stop
     )
     {
-        var path = $"/admin/{job.Route}";
-        var start = path + job.Query;
-        var interval = PollInterval;
-        if (job.Node is { } node)
-        {
-            path += $"?node={Uri.EscapeDataString(node)}";
-            start = path + job.Query.Replace('?', '&');
-            interval = NodePollInterval;
-        }
-
-        var view = JsonElement.Parse(await client.SendAsync(HttpMethods.Post, start, job.Body, stop));
-        var startedAt = RunOf(view).GetProperty("started_at").GetString();
+        var interval = job.Node is null ? PollInterval : NodePollInterval;
+        var reply = await client.CallAsync(OnNode(job.Start), stop);
+        var startedAt = job.RunOf(reply.Value).Json.GetProperty("started_at").GetString();
         var run = new CheckRun(job.Name, TimeProvider.System.GetUtcNow(), onFinding);
         await using (report.ShowProgress(run, TimeProvider.System))
         {
@@ -54,28 +52,23 @@ internal static class RemoteRun
             {
                 await Task.Delay(interval * Math.Min(1, polls / 10.0), stop)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                view = JsonElement.Parse(
-                    await client.SendAsync(
-                        stop.IsCancellationRequested ? HttpMethods.Delete : HttpMethods.Get,
-                        path,
-                        body: null,
-                        CancellationToken.None
-                    )
-                );
-                if (!RunOf(view).TryGetProperty("started_at", out var started) || started.GetString() != startedAt)
+                var route = stop.IsCancellationRequested ? job.Stop : job.Get;
+                reply = await client.CallAsync(OnNode(route.Call()), CancellationToken.None);
+                var status = job.RunOf(reply.Value).Json;
+                if (!status.TryGetProperty("started_at", out var started) || started.GetString() != startedAt)
                 {
                     throw new CommandException(
                         ExitCodes.Failure,
-                        $"The server restarted or started another {job.Route}, so the result is unknown. See the server log."
+                        $"The server restarted or started another {job.Kind}, so the result is unknown. See the server log."
                     );
                 }
 
-                CheckJson.ApplyRemoteStatus(run, RunOf(view), ref reported);
+                CheckJson.ApplyRemoteStatus(run, status, ref reported);
             }
         }
 
-        return (run, view);
+        return (run, reply);
 
-        JsonElement RunOf(JsonElement response) => job.Route == "fsck" ? response : response.GetProperty(job.Route);
+        RouteCall<T> OnNode(RouteCall<T> call) => job.Node is null ? call : call.With("node", job.Node);
     }
 }

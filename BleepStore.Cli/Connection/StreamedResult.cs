@@ -1,5 +1,6 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
+using BleepStore.Admin.Routes;
 using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Cli.Connection;
@@ -11,18 +12,18 @@ internal static class StreamedResult
         "The server closed the connection. It may have stopped, or the credential may have been revoked.";
 
     /// <summary>Returns each line with its text, and ends with the final line.</summary>
-    /// <param name="lines">See <see cref="AdminClient.ReadLinesAsync"/>.</param>
     /// <param name="unfinished">Creates the error for a missing final line. Its argument is the cause, or null if the response simply ended.</param>
     /// <exception cref="CommandException">The request failed, or the response ended, broke, was canceled or was malformed before its final line.</exception>
-    public static async IAsyncEnumerable<(string Text, T Line)> ReadAsync<T>(
-        IAsyncEnumerable<string> lines,
-        JsonTypeInfo<T> type,
+    public static async IAsyncEnumerable<(string Text, T Line)> StreamAsync<T>(
+        this AdminClient client,
+        RouteCall<T> call,
         Func<T, bool> isFinal,
-        Func<Exception?, CommandException> unfinished
+        Func<Exception?, CommandException> unfinished,
+        [EnumeratorCancellation] CancellationToken cancellationToken
     )
         where T : class
     {
-        await using var reader = lines.GetAsyncEnumerator();
+        await using var reader = client.ReadLinesAsync(call, cancellationToken).GetAsyncEnumerator(cancellationToken);
         T line;
         do
         {
@@ -33,8 +34,7 @@ internal static class StreamedResult
                     throw unfinished(null);
                 }
 
-                line = JsonSerializer.Deserialize(reader.Current, type)
-                    ?? throw new JsonException("A line of the response is null.");
+                line = ClientJson.Parse<T>(reader.Current);
             }
             catch (Exception e) when (e is IOException or OperationCanceledException or JsonException)
             {

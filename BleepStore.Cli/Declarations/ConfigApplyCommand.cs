@@ -53,14 +53,13 @@ internal sealed class ConfigApplyCommand(CommandBuilder cli)
             RunAsync
         );
 
-    private static async Task<string> SendAsync(
+    private static async Task<AdminReply<DeclarationReport>> SendAsync(
         AdminClient client,
-        string target,
-        string body,
+        RouteCall<DeclarationReport> call,
         CancellationToken cancellationToken
     )
     {
-        if (Encoding.UTF8.GetByteCount(body) > DeclarationRoutes.MaxBodyBytes)
+        if (Encoding.UTF8.GetByteCount(call.Body!) > DeclarationRoutes.MaxBodyBytes)
         {
             throw new ConfigurationException(
                 $"The file and the files that it names exceed {DeclarationRoutes.MaxBodyBytes >> 20} MiB. Apply it in parts."
@@ -70,7 +69,7 @@ internal sealed class ConfigApplyCommand(CommandBuilder cli)
         try
         {
             client.DisableTimeout();
-            return await client.SendAsync(HttpMethods.Post, target, body, cancellationToken);
+            return await client.CallAsync(call, cancellationToken);
         }
         catch (CommandException e)
             when (e.InnerException
@@ -103,14 +102,13 @@ internal sealed class ConfigApplyCommand(CommandBuilder cli)
             );
         }
 
-        var body = JsonSerializer.Serialize(
-            new DeclarationRoutes.ApplyRequest(file.Settings, DeclarationFile.FindHash(path)),
-            AdminJson.Default.ApplyRequest
-        );
-        var source = Uri.EscapeDataString(parsed.GetValue(_source) ?? Path.GetFullPath(path));
-        var query = $"?values=true&dry_run={(isDryRun ? "true" : "false")}&prune={pruning}&source={source}";
-        var json = await SendAsync(client, DeclarationRoutes.ApplyPath + query, body, cancellationToken);
-        var report = JsonSerializer.Deserialize(json, ClientJson.Default.DeclarationReport)!;
+        var call = DeclarationRoutes
+            .ApplyDeclarations.Call(new(file.Settings, DeclarationFile.FindHash(path)))
+            .With("values", value: true)
+            .With("dry_run", isDryRun)
+            .With("prune", pruning)
+            .With("source", parsed.GetValue(_source) ?? Path.GetFullPath(path));
+        var (report, json) = await SendAsync(client, call, cancellationToken);
         await (parsed.GetValue(_json) ? cli.PrintAsync(json) : PrintAsync(report, isDryRun));
         if (file.OtherKeys.Length > 0)
         {

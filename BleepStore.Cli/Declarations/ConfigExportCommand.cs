@@ -87,18 +87,11 @@ internal sealed class ConfigExportCommand(CommandBuilder cli)
     )
     {
         client.DisableTimeout();
-        var lines = client.ReadLinesAsync(
-            DeclarationRoutes.ExportPath,
-            cancellationToken,
-            includesSecrets ? HttpMethods.Post : HttpMethods.Get
-        );
-        return await StreamedResult
-            .ReadAsync(
-                lines,
-                ClientJson.Default.JsonObject,
-                item => item.ContainsKey(DeclarationExport.End),
-                Unfinished
-            )
+        var route = includesSecrets
+            ? DeclarationRoutes.ExportDeclarationsWithSecrets
+            : DeclarationRoutes.ExportDeclarations;
+        return await client
+            .StreamAsync(route.Call(), item => item.ContainsKey(DeclarationExport.End), Unfinished, cancellationToken)
             .Select(result => result.Line)
             .ToListAsync(cancellationToken);
 

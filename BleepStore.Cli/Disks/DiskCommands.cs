@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using BleepStore.Admin.Disks;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Clustering;
@@ -73,7 +74,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
                 [_disk, _plan.DryRun, _plan.Force, _wait, _timeout, _json],
                 (parsed, client, token) =>
                     RebuildAsync(
-                        "replace",
+                        request => DiskRoutes.ReplaceDisk.Call(request),
                         disk => $"Disk {disk.Id} is now in use at {disk.Location}.",
                         parsed,
                         client,
@@ -86,7 +87,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
                 [_disk, _wait, _timeout, _json],
                 (parsed, client, token) =>
                     RebuildAsync(
-                        "fail",
+                        request => DiskRoutes.FailDisk.Call(new(request.Disk)),
                         disk => $"Disk {disk.Id} ({disk.Location}) is {disk.State}.",
                         parsed,
                         client,
@@ -99,42 +100,28 @@ internal sealed class DiskCommands(CommandBuilder cli)
         };
 
     /// <summary>Has the server compare its disks with the metadata. Waits without a time limit, because the duration grows with the store.</summary>
-    public static Task<(DisksView View, string Json)> VerifyAsync(
-        AdminClient client,
-        CancellationToken cancellationToken
-    )
+    public static Task<AdminReply<DisksView>> VerifyAsync(AdminClient client, CancellationToken cancellationToken)
     {
         client.DisableTimeout();
-        return QueryAsync(client, "?verify=true", cancellationToken);
+        return client.CallAsync(DiskRoutes.ListDisks.Call().With("verify", value: true), cancellationToken);
     }
 
     // Make a relative path absolute only if the server runs on this machine. A local directory means nothing to a remote server.
     private static string ToServerPath(AdminClient client, string name) =>
         client.Server.IsLoopback && Directory.Exists(name) ? Path.GetFullPath(name) : name;
 
-    private static async Task<(DisksView View, string Json)> QueryAsync(
+    private async Task<AdminReply<DiskView>> SendAsync(
+        RouteCall<DiskView> call,
+        ParseResult parsed,
         AdminClient client,
-        string query,
-        CancellationToken cancellationToken
-    )
-    {
-        var response = await client.SendAsync("GET", DiskRoutes.ListPath + query, body: null, cancellationToken);
-        return (JsonSerializer.Deserialize(response, ClientJson.Default.DisksView)!, response);
-    }
-
-    private static async Task<DiskView> SendAsync(
-        AdminClient client,
-        string path,
-        string body,
         CancellationToken cancellationToken
     )
     {
         // The response can take a long time. To plan the change, the server reads the metadata of every object.
         client.DisableTimeout();
-        return JsonSerializer.Deserialize(
-            await client.SendAsync("POST", DiskRoutes.ListPath + path, body, cancellationToken),
-            ClientJson.Default.DiskView
-        )!;
+        var reply = await client.CallAsync(call, cancellationToken);
+        await PrintPlanAsync(parsed, reply.Value);
+        return reply;
     }
 
     private async Task<int> ListAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
@@ -142,7 +129,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
         var verifies = parsed.GetValue(_check);
 
         // Unlike the verification, this query times out if the server hangs.
-        var (view, json) = await QueryAsync(client, "", cancellationToken);
+        var (view, json) = await client.CallAsync(DiskRoutes.ListDisks.Call(), cancellationToken);
         for (
             var poll = 0;
             verifies && (poll == 0 || view.Problems is [PoolStatus.Unconfirmed]) && poll <= MaxUnconfirmedPolls;
@@ -159,19 +146,13 @@ internal sealed class DiskCommands(CommandBuilder cli)
 
     private async Task<int> AddAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
-        var request = new DiskRoutes.AddDiskRequest(ToServerPath(client, parsed.GetValue(_path)!))
+        var request = new AddDiskRequest(ToServerPath(client, parsed.GetValue(_path)!))
         {
             DryRun = parsed.GetValue(_plan.DryRun),
             Force = parsed.GetValue(_plan.Force),
         };
-        var disk = await SendAsync(
-            client,
-            "",
-            JsonSerializer.Serialize(request, AdminJson.Default.AddDiskRequest),
-            cancellationToken
-        );
-        await PrintPlanAsync(parsed, disk);
-        return await PrintAsync(parsed, disk, $"Added disk {disk.Id} ({disk.Location}).");
+        var (disk, json) = await SendAsync(DiskRoutes.AddDisk.Call(request), parsed, client, cancellationToken);
+        return await PrintAsync(parsed, json, $"Added disk {disk.Id} ({disk.Location}).");
     }
 
     private async Task<int> DrainAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
@@ -182,26 +163,34 @@ internal sealed class DiskCommands(CommandBuilder cli)
             throw new ConfigurationException($"--cancel cannot be combined with {other.Name}.");
         }
 
-        var disk = await ChangeAsync(
-            parsed.GetValue(_cancel) ? "activate" : "drain",
+        var (disk, json) = await ChangeAsync(
+            request =>
+                parsed.GetValue(_cancel)
+                    ? DiskRoutes.ActivateDisk.Call(new(request.Disk))
+                    : DiskRoutes.DrainDisk.Call(request),
             parsed,
             client,
             cancellationToken
         );
         if (parsed.GetValue(_wait))
         {
-            await WaitAsync(
+            var list = await WaitAsync(
                 client,
                 timeout,
                 view => StalledRepair.FindInDrain(view, other => other.Id == disk.Id),
                 IsDrained,
                 cancellationToken
             );
+            var listed = JsonNode.Parse(list)!["disks"]!
+                .AsArray()
+                .FirstOrDefault(each => (string?)each!["id"] == disk.Id);
+            json = listed?.ToJsonString(AdminResponse.Json)
+                ?? JsonSerializer.Serialize(disk, AdminResponse.Json.GetTypeInfo(typeof(DiskView)));
         }
 
         return await PrintAsync(
             parsed,
-            disk,
+            json,
             $"Disk {disk.Id} ({disk.Location}) "
                 + (
                     disk.SafeToRemove ? "is drained and safe to remove."
@@ -226,7 +215,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
     }
 
     private async Task<int> RebuildAsync(
-        string action,
+        Func<MoveRequest, RouteCall<DiskView>> change,
         Func<DiskView, string> describe,
         ParseResult parsed,
         AdminClient client,
@@ -234,10 +223,10 @@ internal sealed class DiskCommands(CommandBuilder cli)
     )
     {
         var timeout = ReadTimeout(parsed);
-        var disk = await ChangeAsync(action, parsed, client, cancellationToken);
+        var (disk, json) = await ChangeAsync(change, parsed, client, cancellationToken);
         if (!parsed.GetValue(_wait))
         {
-            return await PrintAsync(parsed, disk, $"{describe(disk)} Follow the repair with 'bleepstore disk list'.");
+            return await PrintAsync(parsed, json, $"{describe(disk)} Follow the repair with 'bleepstore disk list'.");
         }
 
         await WaitAsync(
@@ -249,18 +238,18 @@ internal sealed class DiskCommands(CommandBuilder cli)
                 && !Array.Exists(view.Disks, other => other is { State: "draining", Online: false }),
             cancellationToken
         );
-        return await PrintAsync(parsed, disk, $"{describe(disk)} The repair is complete.");
+        return await PrintAsync(parsed, json, $"{describe(disk)} The repair is complete.");
     }
 
-    private async Task<DiskView> ChangeAsync(
-        string action,
+    private async Task<AdminReply<DiskView>> ChangeAsync(
+        Func<MoveRequest, RouteCall<DiskView>> change,
         ParseResult parsed,
         AdminClient client,
         CancellationToken cancellationToken
     )
     {
         var name = parsed.GetValue(_disk)!;
-        var request = new DiskRoutes.MoveRequest(DiskId.TryParse(name, out _) ? name : ToServerPath(client, name))
+        var request = new MoveRequest(DiskId.TryParse(name, out _) ? name : ToServerPath(client, name))
         {
             DryRun = parsed.GetValue(_plan.DryRun),
             Force = parsed.GetValue(_plan.Force),
@@ -270,14 +259,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
             throw new ConfigurationException("--dry-run cannot be combined with --wait.");
         }
 
-        var disk = await SendAsync(
-            client,
-            $"/{action}",
-            JsonSerializer.Serialize(request, AdminJson.Default.MoveRequest),
-            cancellationToken
-        );
-        await PrintPlanAsync(parsed, disk);
-        return disk;
+        return await SendAsync(change(request), parsed, client, cancellationToken);
     }
 
     private Task PrintPlanAsync(ParseResult parsed, DiskView disk)
@@ -295,9 +277,9 @@ internal sealed class DiskCommands(CommandBuilder cli)
         return Task.CompletedTask;
     }
 
-    private Task<int> PrintAsync(ParseResult parsed, DiskView disk, string text) =>
+    private Task<int> PrintAsync(ParseResult parsed, string json, string text) =>
         cli.PrintAsync(
-            parsed.GetValue(_json) ? JsonSerializer.Serialize(disk, AdminResponse.Json.GetTypeInfo(typeof(DiskView)))
+            parsed.GetValue(_json) ? json
             : parsed.GetValue(_plan.DryRun) ? PlanOptions.NothingChanged
             : DiskTable.Escape(text)
         );
@@ -306,10 +288,10 @@ internal sealed class DiskCommands(CommandBuilder cli)
         ClusterStatusCommand.ParseTimeout(parsed.GetValue(_timeout), parsed.GetValue(_wait));
 
     /// <summary>
-    /// Polls the disk list until <paramref name="isDone"/> returns true, and has the server verify the disks before it returns.
+    /// Polls the disk list until <paramref name="isDone"/> returns true, and has the server verify the disks before it returns their JSON.
     /// Polling continues if the server restarts.
     /// </summary>
-    private async Task WaitAsync(
+    private async Task<string> WaitAsync(
         AdminClient client,
         TimeSpan timeout,
         Func<DisksView, CommandException?> findStall,
@@ -328,13 +310,13 @@ internal sealed class DiskCommands(CommandBuilder cli)
                 string[] lines;
                 try
                 {
-                    var (view, _) = await QueryAsync(client, "", limit.Token);
+                    var (view, _) = await client.CallAsync(DiskRoutes.ListDisks.Call(), limit.Token);
                     if (view.Repair is not null && isDone(view))
                     {
-                        (view, _) = await VerifyAsync(client, limit.Token);
+                        (view, var json) = await VerifyAsync(client, limit.Token);
                         if (isDone(view))
                         {
-                            return;
+                            return json;
                         }
                     }
 

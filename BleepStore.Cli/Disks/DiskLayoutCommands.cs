@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
 using BleepStore.Cli.Declarations;
@@ -36,19 +35,14 @@ internal sealed class DiskLayoutCommands(CommandBuilder cli, Option<bool> json)
 
     private async Task<int> SetCodeAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
-        var request = new DiskRoutes.CodeRequest(parsed.GetValue(_code)!)
+        var request = new CodeRequest(parsed.GetValue(_code)!)
         {
             DryRun = parsed.GetValue(_plan.DryRun),
             Force = parsed.GetValue(_plan.Force),
         };
         client.DisableTimeout();
-        var response = await client.SendAsync(
-            "POST",
-            $"{DiskRoutes.ListPath}/code",
-            JsonSerializer.Serialize(request, AdminJson.Default.CodeRequest),
-            cancellationToken
-        );
-        var plan = JsonSerializer.Deserialize(response, ClientJson.Default.PlanResponse)!.Plan!;
+        var (result, response) = await client.CallAsync(DiskRoutes.SetErasureCode.Call(request), cancellationToken);
+        var plan = result.Plan!;
         await _plan.PrintAsync(plan, parsed.GetValue(json) ? TextWriter.Null : cli.Output);
         return await cli.PrintAsync(
             parsed.GetValue(json) ? response
@@ -59,20 +53,14 @@ internal sealed class DiskLayoutCommands(CommandBuilder cli, Option<bool> json)
 
     private async Task<int> RebalanceAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
-        var (method, action) = (parsed.GetValue(_pause), parsed.GetValue(_resume)) switch
+        var route = (parsed.GetValue(_pause), parsed.GetValue(_resume)) switch
         {
             (true, true) => throw new ConfigurationException("--pause cannot be combined with --resume."),
-            (true, false) => ("POST", "/pause"),
-            (false, true) => ("POST", "/resume"),
-            _ => ("GET", ""),
+            (true, false) => DiskRoutes.PauseRebalancing,
+            (false, true) => DiskRoutes.ResumeRebalancing,
+            _ => DiskRoutes.GetRebalancing,
         };
-        var response = await client.SendAsync(
-            method,
-            $"{DiskRoutes.ListPath}/rebalancing{action}",
-            body: null,
-            cancellationToken
-        );
-        var status = JsonSerializer.Deserialize(response, ClientJson.Default.RebalanceStatus)!;
+        var (status, response) = await client.CallAsync(route.Call(), cancellationToken);
         return await cli.PrintAsync(
             parsed.GetValue(json) ? response : DiskTable.Escape($"Rebalancing: {DiskTable.Describe(status)}")
         );

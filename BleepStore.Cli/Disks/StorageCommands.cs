@@ -80,7 +80,12 @@ internal sealed class StorageCommands(CommandBuilder cli)
                     "list",
                     "List a running server's orphans as JSON lines.",
                     [_tier],
-                    (parsed, client, token) => PrintOrphansAsync(client, "GET", TierQuery(parsed, '?'), token)
+                    (parsed, client, token) =>
+                        PrintOrphansAsync(
+                            client,
+                            StorageRoutes.ListOrphans.Call().With("tier", parsed.GetValue(_tier)),
+                            token
+                        )
                 ),
                 cli.CreateAdmin(
                     "purge",
@@ -89,18 +94,16 @@ internal sealed class StorageCommands(CommandBuilder cli)
                     (parsed, client, token) =>
                         PrintOrphansAsync(
                             client,
-                            "DELETE",
-                            $"?dry_run={Flag(parsed, _dryRun)}&include_foreign={Flag(parsed, _foreign)}{TierQuery(parsed, '&')}",
+                            StorageRoutes
+                                .PurgeOrphans.Call()
+                                .With("dry_run", parsed.GetValue(_dryRun))
+                                .With("include_foreign", parsed.GetValue(_foreign))
+                                .With("tier", parsed.GetValue(_tier)),
                             token
                         )
                 ),
             },
         ];
-
-    private static string Flag(ParseResult parsed, Option<bool> option) => parsed.GetValue(option) ? "true" : "false";
-
-    private string TierQuery(ParseResult parsed, char separator) =>
-        parsed.GetValue(_tier) is { } name ? $"{separator}tier={Uri.EscapeDataString(name)}" : "";
 
     private async Task<int> PrintStatusAsync(
         ParseResult parsed,
@@ -108,14 +111,10 @@ internal sealed class StorageCommands(CommandBuilder cli)
         CancellationToken cancellationToken
     )
     {
-        var response = await client.SendAsync("GET", "/admin/storage", body: null, cancellationToken);
-        await cli.PrintAsync(response);
-        using var status = JsonDocument.Parse(response);
-        var ownsTiers =
-            !status.RootElement.TryGetProperty("tiers", out var tiers) || tiers.EnumerateArray().All(IsOwned);
-        return IsOwned(status.RootElement) && ownsTiers ? ExitCodes.Success : ExitCodes.Failure;
-
-        static bool IsOwned(JsonElement storage) => storage.GetProperty("owned").GetBoolean();
+        var (status, json) = await client.CallAsync(StorageRoutes.GetOwnership.Call(), cancellationToken);
+        await cli.PrintAsync(json);
+        var ownsTiers = Array.TrueForAll(status.Tiers ?? [], tier => tier.Owned);
+        return status.Owned && ownsTiers ? ExitCodes.Success : ExitCodes.Failure;
     }
 
     private async Task<int> ResumeExpirationAsync(
@@ -124,12 +123,7 @@ internal sealed class StorageCommands(CommandBuilder cli)
         CancellationToken cancellationToken
     )
     {
-        var response = await client.SendAsync(
-            "POST",
-            StorageRoutes.ResumeExpirationPath,
-            body: null,
-            cancellationToken
-        );
+        var response = await client.SendAsync(StorageRoutes.ResumeExpiration.Call(), cancellationToken);
         return await cli.PrintAsync(
             CommandConventions.FindFormat(parsed) is not null
                 ? response
@@ -167,10 +161,11 @@ internal sealed class StorageCommands(CommandBuilder cli)
                 client.DisableTimeout();
             }
 
-            var query = hasTier ? $"?force={Flag(parsed, _force)}{TierQuery(parsed, '&')}" : "";
-            return await cli.PrintAsync(
-                await client.SendAsync("POST", "/admin/storage/claim" + query, body: null, cancellationToken)
-            );
+            var call = StorageRoutes
+                .ClaimStorage.Call()
+                .With("force", parsed.GetValue(_force))
+                .With("tier", parsed.GetValue(_tier));
+            return await cli.PrintAsync(await client.SendAsync(call, cancellationToken));
         }
 
         var options = target.GetConfiguration();
@@ -199,8 +194,8 @@ internal sealed class StorageCommands(CommandBuilder cli)
 
         using var client = await target.ConnectAsync(cli.Errors, cancellationToken);
         client.DisableTimeout();
-        var path = $"{StorageRoutes.ClaimAllPath}?dry_run={Flag(parsed, _claimDryRun)}";
-        var claim = client.SendAsync("POST", path, body: null, cancellationToken);
+        var call = StorageRoutes.ClaimStore.Call().With("dry_run", parsed.GetValue(_claimDryRun));
+        var claim = client.CallAsync(call, cancellationToken);
         if (await Task.WhenAny(claim, Task.Delay(QuietWait, cancellationToken)) != claim)
         {
             await cli.Errors.WriteLineAsync(
@@ -208,29 +203,20 @@ internal sealed class StorageCommands(CommandBuilder cli)
             );
         }
 
-        var response = await claim;
+        var (report, response) = await claim;
         return await cli.PrintAsync(
-            CommandConventions.FindFormat(parsed) is not null
-                ? response
-                : ClaimText.Format(JsonSerializer.Deserialize(response, ClientJson.Default.ClaimReport)!)
+            CommandConventions.FindFormat(parsed) is not null ? response : ClaimText.Format(report)
         );
     }
 
     private async Task<int> PrintOrphansAsync(
         AdminClient client,
-        string method,
-        string query,
+        RouteCall<OrphanLine> call,
         CancellationToken cancellationToken
     )
     {
-        var lines = client.ReadLinesAsync("/admin/orphans" + query, cancellationToken, method);
         await foreach (
-            var (text, _) in StreamedResult.ReadAsync(
-                lines,
-                ClientJson.Default.OrphanLine,
-                line => line.Type == "summary",
-                Unfinished
-            )
+            var (text, _) in client.StreamAsync(call, line => line.Type == "summary", Unfinished, cancellationToken)
         )
         {
             await cli.Output.WriteLineAsync(text);
@@ -245,7 +231,4 @@ internal sealed class StorageCommands(CommandBuilder cli)
                 cause
             );
     }
-
-    /// <summary>The part of an orphan listing's line that identifies the summary.</summary>
-    internal sealed record OrphanLine(string? Type);
 }

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
 using BleepStore.Cli.Declarations;
@@ -52,8 +51,7 @@ internal sealed class TierCommands(CommandBuilder cli)
             "list",
             "List the tiers with their health, data and backlog.",
             [],
-            async (_, client, token) =>
-                await cli.PrintAsync(await client.SendAsync(HttpMethods.Get, "/admin/tiers", body: null, token))
+            async (_, client, token) => await cli.PrintAsync(await client.SendAsync(TierRoutes.ListTiers.Call(), token))
         );
         list.Aliases.Add("status");
         var recall = cli.CreateAdmin(
@@ -169,17 +167,11 @@ internal sealed class TierCommands(CommandBuilder cli)
     {
         var request = ReadRequest(parsed);
         using var signals = new StopSignals(cancellationToken);
-        var body = JsonSerializer.Serialize(request, AdminJson.Default.RecallRequest);
-        var lines = client.ReadLinesAsync(TierRecallRoutes.Path, signals.Stop, HttpMethods.Post, body);
+        var call = TierRecallRoutes.RecallTier.Call(request);
         var shown = "";
         var isComplete = false;
         await foreach (
-            var (text, line) in StreamedResult.ReadAsync(
-                lines,
-                RecallJson.Default.RecallLine,
-                line => line.Summary is not null,
-                Unfinished
-            )
+            var (text, line) in client.StreamAsync(call, line => line.Summary is not null, Unfinished, signals.Stop)
         )
         {
             isComplete = line.Summary is { Complete: true };

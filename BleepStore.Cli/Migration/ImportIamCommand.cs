@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
 using BleepStore.Common;
@@ -60,17 +59,15 @@ internal sealed class ImportIamCommand(CommandBuilder cli)
     private async Task<int> RunAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
         var isDryRun = parsed.GetValue(_dryRun);
-        var dryRun = isDryRun ? "true" : "false";
-        var delete = parsed.GetValue(_delete) ? "true" : "false";
-        var rootUserQuery = parsed.GetValue(_rootUser) is { } rootUser
-            ? "&root_user=" + Uri.EscapeDataString(rootUser)
-            : "";
-        var accountQuery = parsed.GetValue(_account) is { } account ? "&account=" + Uri.EscapeDataString(account) : "";
-        var target = $"{IamImportRoutes.Path}?dry_run={dryRun}&delete={delete}" + rootUserQuery + accountQuery;
         var body = await ReadAsync(parsed, cancellationToken);
+        var call = IamImportRoutes
+            .ImportMinioIam.Call(new(body))
+            .With("dry_run", isDryRun)
+            .With("delete", parsed.GetValue(_delete))
+            .With("root_user", parsed.GetValue(_rootUser))
+            .With("account", parsed.GetValue(_account));
         client.DisableTimeout();
-        var json = await client.SendAsync(HttpMethods.Post, target, body, cancellationToken);
-        var report = JsonSerializer.Deserialize(json, AdminJson.Default.IamImportReport)!;
+        var (report, json) = await client.CallAsync(call, cancellationToken);
         var exitCode = report.Problems.Length == 0 ? ExitCodes.Success : ExitCodes.Failure;
         if (parsed.GetValue(_json))
         {

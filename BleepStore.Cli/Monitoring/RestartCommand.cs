@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Net;
-using System.Text.Json;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
 using BleepStore.Common;
@@ -30,11 +29,14 @@ internal sealed class RestartCommand(CommandBuilder cli)
             ),
         };
 
-    private static async Task<string> QueryAsync(AdminClient client, CancellationToken cancellationToken)
+    private static async Task<AdminReply<RestartView>> QueryAsync(
+        AdminClient client,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
-            return await client.SendAsync("GET", RestartRoutes.Path, body: null, cancellationToken);
+            return await client.CallAsync(RestartRoutes.CheckRestart.Call(), cancellationToken);
         }
         catch (CommandException e)
             when (e.InnerException is HttpRequestException { StatusCode: HttpStatusCode.NotFound })
@@ -83,8 +85,8 @@ internal sealed class RestartCommand(CommandBuilder cli)
 
     private async Task<int> RunAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
-        var json = await QueryAsync(client, cancellationToken);
-        var servers = JsonSerializer.Deserialize(json, ClientJson.Default.RestartView)!.Servers;
+        var (view, json) = await QueryAsync(client, cancellationToken);
+        var servers = view.Servers;
         await cli.PrintAsync(
             parsed.GetValue(_json) ? json : string.Join(Environment.NewLine, servers.SelectMany(Describe))
         );

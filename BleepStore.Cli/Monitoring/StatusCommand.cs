@@ -60,13 +60,9 @@ internal sealed class StatusCommand(CommandBuilder cli)
         limit.CancelAfter(Timeout);
         try
         {
-            var json = await client.SendAsync(
-                "GET",
-                OverviewRoutes.Path + (verifies ? "?verify=true" : ""),
-                body: null,
-                limit.Token
-            );
-            return JsonSerializer.Deserialize(json, ClientJson.Default.OverviewView) is { Health: not null } view
+            var call = OverviewRoutes.GetOverview.Call().With("verify", verifies);
+            var (view, json) = await client.CallAsync(call, limit.Token);
+            return view is { Health: not null }
                 ? new Response(Complete(view), json, client.Server)
                 : throw NoStatus(client);
         }

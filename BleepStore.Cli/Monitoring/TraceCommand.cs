@@ -84,17 +84,10 @@ internal sealed class TraceCommand(CommandBuilder cli)
 
     private async Task<int> RunAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
-        var lines = client.ReadLinesAsync(CreateTarget(parsed), cancellationToken);
+        var call = CreateCall(parsed);
         try
         {
-            await foreach (
-                var (text, line) in StreamedResult.ReadAsync(
-                    lines,
-                    TraceJson.Default.TraceLine,
-                    isFinal: _ => false,
-                    Ended
-                )
-            )
+            await foreach (var (text, line) in client.StreamAsync(call, isFinal: _ => false, Ended, cancellationToken))
             {
                 await PrintAsync(line, parsed.GetValue(_json) ? text : null);
 
@@ -115,7 +108,7 @@ internal sealed class TraceCommand(CommandBuilder cli)
         {
             throw new CommandException(
                 ExitCodes.Failure,
-                $"{client.Server} responded to {TraceRoutes.Path} with status 404. Possible causes: this is not the admin port (server.admin_port); "
+                $"{client.Server} responded to {call.Route.Path} with status 404. Possible causes: this is not the admin port (server.admin_port); "
                     + "a proxy does not forward that path; or the server runs a release without live requests.",
                 e
             );
@@ -133,27 +126,21 @@ internal sealed class TraceCommand(CommandBuilder cli)
         }
     }
 
-    private string CreateTarget(ParseResult parsed)
+    private RouteCall<TraceLine> CreateCall(ParseResult parsed)
     {
         if (parsed.GetValue(_slowerThan) is { } duration && !Durations.TryParse(duration, out _))
         {
             throw new ConfigurationException($"--slower-than = {duration}: must be a duration, such as 250ms or 2s.");
         }
 
-        var errors = parsed.GetValue(_errors) ? "true" : "false";
-        (string Name, string? Value)[] parameters =
-        [
-            ("bucket", parsed.GetValue(_bucket)),
-            ("user", parsed.GetValue(_user)),
-            ("slower_than", parsed.GetValue(_slowerThan)),
-            ("errors", errors),
-            ("earlier", errors),
-            ("headers", parsed.GetValue(_verbose) ? "true" : "false"),
-        ];
-        var query = parameters
-            .Where(pair => pair.Value is not null)
-            .Select(pair => $"{pair.Name}={Uri.EscapeDataString(pair.Value!)}");
-        return $"{TraceRoutes.Path}?{string.Join('&', query)}";
+        return TraceRoutes
+            .TraceRequests.Call()
+            .With("bucket", parsed.GetValue(_bucket))
+            .With("user", parsed.GetValue(_user))
+            .With("slower_than", parsed.GetValue(_slowerThan))
+            .With("errors", parsed.GetValue(_errors))
+            .With("earlier", parsed.GetValue(_errors))
+            .With("headers", parsed.GetValue(_verbose));
     }
 
     private async Task PrintAsync(TraceLine line, string? json)

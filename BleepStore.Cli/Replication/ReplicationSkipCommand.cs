@@ -1,4 +1,5 @@
 using System.CommandLine;
+using BleepStore.Admin.Routes;
 
 namespace BleepStore.Cli.Replication;
 
@@ -24,17 +25,12 @@ internal sealed class ReplicationSkipCommand(CommandBuilder cli)
             [_bucket, _key, _version, _destination],
             async (parsed, client, token) =>
             {
-                var query = QueryString
-                    .Create("key", parsed.GetRequiredValue(_key))
-                    .Add("version_id", parsed.GetRequiredValue(_version))
-                    .Add(
-                        parsed.GetValue(_destination) is { } arn
-                            ? QueryString.Create("destination", arn)
-                            : QueryString.Empty
-                    );
-                var path =
-                    $"/admin/buckets/{Uri.EscapeDataString(parsed.GetRequiredValue(_bucket))}/replication/skip{query.ToUriComponent()}";
-                return await cli.PrintAsync(await client.SendAsync(HttpMethods.Post, path, body: null, token));
+                var call = ReplicationSkipRoutes
+                    .SkipVersion.Call(parsed.GetValue(_bucket))
+                    .With("key", parsed.GetValue(_key))
+                    .With("version_id", parsed.GetValue(_version))
+                    .With("destination", parsed.GetValue(_destination));
+                return await cli.PrintAsync(await client.SendAsync(call, token));
             }
         );
 }

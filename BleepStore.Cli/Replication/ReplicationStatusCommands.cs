@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
 using BleepStore.Admin.Disks;
+using BleepStore.Admin.Routes;
 using BleepStore.Cli.Clustering;
 using BleepStore.Cli.Connection;
 using BleepStore.Common;
@@ -70,7 +70,10 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
                 [_bucket, _destination],
                 async (parsed, client, token) =>
                     await cli.PrintAsync(
-                        await client.ListAsync(PathOf(parsed, _bucket, "/failures"), "failures", "next_after", token)
+                        await client.ListAsync(
+                            CallOf(ReplicationRoutes.ListReplicationFailures, parsed, _bucket),
+                            token
+                        )
                     )
             ),
             cli.CreateAdmin(
@@ -80,9 +83,7 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
                 async (parsed, client, token) =>
                     await cli.PrintAsync(
                         await client.ListAsync(
-                            PathOf(parsed, _bucket, "/differences"),
-                            "differences",
-                            "next_after",
+                            CallOf(ReplicationRoutes.ListReplicationDifferences, parsed, _bucket),
                             token
                         )
                     )
@@ -115,13 +116,11 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
         {
             var waits = parsed.GetValue(_wait);
             var timeout = ClusterStatusCommand.ParseTimeout(parsed.GetValue(_timeout), waits);
-            var json =
-                name == "status"
-                    ? await client.SendAsync(HttpMethods.Get, PathOf(parsed, bucket, ""), body: null, token)
-                    : await client.SendAsync(HttpMethods.Post, PathOf(parsed, bucket, "/" + name), body: null, token);
-            var first = Parse(json);
-            json = waits ? await WaitAsync(client, PathOf(parsed, bucket, ""), json, timeout, token) : json;
-            var last = Parse(json);
+            var reply = await client.CallAsync(CallOf(name, parsed, bucket), token);
+            var first = reply.Value;
+            var (last, json) = waits
+                ? await WaitAsync(client, CallOf("status", parsed, bucket), reply, timeout, token)
+                : reply;
             await cli.PrintAsync(parsed.GetValue(_json) ? json : Format(last));
             if (name == "backfill")
             {
@@ -157,35 +156,42 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
             return ExitCodes.Success;
         };
 
-    private string PathOf(ParseResult parsed, Argument<string?> bucket, string action)
+    private RouteCall<View> CallOf(string command, ParseResult parsed, Argument<string?> bucket)
     {
-        var route = parsed.GetValue(bucket) is { } name
-            ? $"/admin/buckets/{Uri.EscapeDataString(name)}/replication"
-            : "/admin/replication";
-        var destinationQuery = parsed.GetValue(_destination) is { } arn
-            ? QueryString.Create("destination", arn)
-            : QueryString.Empty;
-        var replicasQuery = parsed.GetValue(_replicas) ? QueryString.Create("replicas", "true") : QueryString.Empty;
-        return route + action + destinationQuery.Add(replicasQuery).ToUriComponent();
+        var route = (command, parsed.GetValue(bucket)) switch
+        {
+            ("pause", null) => ReplicationRoutes.PauseReplication,
+            ("pause", _) => ReplicationRoutes.PauseBucketReplication,
+            ("resume", null) => ReplicationRoutes.ResumeReplication,
+            ("resume", _) => ReplicationRoutes.ResumeBucketReplication,
+            ("backfill", _) => ReplicationRoutes.BackfillReplication,
+            (_, null) => ReplicationRoutes.GetReplication,
+            _ => ReplicationRoutes.GetBucketReplication,
+        };
+        var call = CallOf(route, parsed, bucket);
+        return command == "backfill" ? call.With("replicas", parsed.GetValue(_replicas)) : call;
     }
 
+    private RouteCall<T> CallOf<T>(AdminRoute<T> route, ParseResult parsed, Argument<string?> bucket) =>
+        route.Call(parsed.GetValue(bucket)).With("destination", parsed.GetValue(_destination));
+
     /// <summary>Polls until the writes that preceded the first response have arrived, or the time is up. Survives a restart of the server.</summary>
-    private async Task<string> WaitAsync(
+    private async Task<AdminReply<View>> WaitAsync(
         AdminClient client,
-        string path,
-        string json,
+        RouteCall<View> call,
+        AdminReply<View> reply,
         TimeSpan timeout,
         CancellationToken cancellationToken
     )
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         limit.CancelAfter(timeout);
-        var first = Parse(json);
+        var first = reply.Value;
         var reportedAt = TimeProvider.System.GetTimestamp();
         var problem = default(string);
         var startedAt = reportedAt;
         while (
-            (FindWaiting(first, Parse(json)) ?? FindSurvey(Parse(json), startedAt)) is { } waiting
+            (FindWaiting(first, reply.Value) ?? FindSurvey(reply.Value, startedAt)) is { } waiting
             && !limit.IsCancellationRequested
         )
         {
@@ -198,7 +204,7 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
             try
             {
                 await Task.Delay(PollInterval, cli.Time, limit.Token);
-                json = await client.SendAsync(HttpMethods.Get, path, body: null, limit.Token);
+                reply = await client.CallAsync(call, limit.Token);
                 problem = null;
             }
             catch (CommandException e)
@@ -214,7 +220,7 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
             }
         }
 
-        return json;
+        return reply;
     }
 
     // The sequence number covers writes through a server whose clock is ahead, and the time covers versions that a scan queues later.
@@ -250,8 +256,6 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
             .Destinations.GroupBy(status => status.Bucket, StringComparer.Ordinal)
             .FirstOrDefault(bucket => bucket.All(status => status.IsDisabled))
             ?.Key;
-
-    private static View Parse(string json) => JsonSerializer.Deserialize(json, ClientJson.Default.ReplicationView)!;
 
     private static string Format(View view)
     {

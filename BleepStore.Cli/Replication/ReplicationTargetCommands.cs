@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
 using BleepStore.Admin.Routes;
 using BleepStore.Common;
 using BleepStore.Configuration.Sources;
@@ -11,8 +10,6 @@ namespace BleepStore.Cli.Replication;
 /// <summary>The <c>replication target</c> commands.</summary>
 internal sealed class ReplicationTargetCommands(CommandBuilder cli)
 {
-    private const string Path = "/admin/replication/targets";
-
     private readonly Argument<string> _name = new("NAME")
     {
         Description = "Target name, which rules use in arn:bleepstore:replication::NAME:BUCKET",
@@ -97,9 +94,9 @@ internal sealed class ReplicationTargetCommands(CommandBuilder cli)
                 async (parsed, client, token) =>
                     await cli.PrintAsync(
                         await client.SendAsync(
-                            HttpMethods.Put,
-                            PathOf(parsed) + (parsed.GetValue(_replace) ? "?replace=true" : ""),
-                            JsonSerializer.Serialize(Read(parsed), AdminJson.Default.NewTarget),
+                            ReplicationTargetRoutes
+                                .PutTarget.Call(parsed.GetValue(_name), Read(parsed))
+                                .With("replace", parsed.GetValue(_replace)),
                             token
                         )
                     )
@@ -109,7 +106,7 @@ internal sealed class ReplicationTargetCommands(CommandBuilder cli)
                 "List the remote targets, without their secret keys.",
                 [],
                 async (_, client, token) =>
-                    await cli.PrintAsync(await client.SendAsync(HttpMethods.Get, Path, body: null, token))
+                    await cli.PrintAsync(await client.SendAsync(ReplicationTargetRoutes.ListTargets.Call(), token))
             ),
             cli.CreateAdmin(
                 "remove",
@@ -118,9 +115,9 @@ internal sealed class ReplicationTargetCommands(CommandBuilder cli)
                 async (parsed, client, token) =>
                     await cli.PrintAsync(
                         await client.SendAsync(
-                            HttpMethods.Delete,
-                            PathOf(parsed) + (parsed.GetValue(_force) ? "?force=true" : ""),
-                            null,
+                            ReplicationTargetRoutes
+                                .DeleteTarget.Call(parsed.GetValue(_name))
+                                .With("force", parsed.GetValue(_force)),
                             token
                         )
                     )
@@ -136,8 +133,6 @@ internal sealed class ReplicationTargetCommands(CommandBuilder cli)
         parsed.GetValue(option) is not { } path ? null
         : SecretFile.Read(option.Name, path) is var (text, error) && error is null ? text
         : throw Usage($"{option.Name}: {error}");
-
-    private string PathOf(ParseResult parsed) => $"{Path}/{Uri.EscapeDataString(parsed.GetRequiredValue(_name))}";
 
     private ReplicationTargetRoutes.NewTarget Read(ParseResult parsed) =>
         new(

@@ -32,12 +32,16 @@ internal sealed class ReplicationVerifyCommands(CommandBuilder cli)
     private readonly Option<bool> _json = new("--json") { Description = "Print JSON Lines" };
 
     public Command CreateVerify() =>
-        Create("verify", HttpMethods.Get, "Compare a bucket with what its destinations hold. Exits 1 if they differ.");
+        Create(
+            "verify",
+            ReplicationVerifyRoutes.VerifyReplication,
+            "Compare a bucket with what its destinations hold. Exits 1 if they differ."
+        );
 
     public Command CreateResync() =>
         Create(
             "resync",
-            HttpMethods.Post,
+            ReplicationVerifyRoutes.ResyncReplication,
             "Compare like verify, and queue the versions that differ. Exits 1 if some cannot be."
         );
 
@@ -73,7 +77,7 @@ internal sealed class ReplicationVerifyCommands(CommandBuilder cli)
     private static CommandException Unfinished(Exception? cause) =>
         new(ExitCodes.Failure, "The server ended the comparison early. See its log, and run the command again.", cause);
 
-    private Command Create(string name, string method, string description) =>
+    private Command Create(string name, AdminRoute<VerifyLine> route, string description) =>
         cli.CreateAdmin(
             name,
             description,
@@ -81,30 +85,15 @@ internal sealed class ReplicationVerifyCommands(CommandBuilder cli)
             async (parsed, client, token) =>
             {
                 var path = parsed.GetRequiredValue(_bucket).Split('/', 2);
-                var readsData = parsed.GetValue(_readData) ? "true" : "false";
-                var replicasQuery = parsed.GetValue(_replicas) ? "&replicas=true" : "";
-                var destinationQuery = parsed.GetValue(_destination) is { } arn
-                    ? $"&destination={Uri.EscapeDataString(arn)}"
-                    : "";
-                var query =
-                    $"prefix={Uri.EscapeDataString(path.ElementAtOrDefault(1) ?? "")}&data={readsData}"
-                    + replicasQuery
-                    + destinationQuery;
+                var call = route
+                    .Call(path[0])
+                    .With("prefix", path.ElementAtOrDefault(1))
+                    .With("data", parsed.GetValue(_readData))
+                    .With("replicas", parsed.GetValue(_replicas))
+                    .With("destination", parsed.GetValue(_destination));
                 var isClean = true;
                 client.DisableTimeout();
-                var lines = client.ReadLinesAsync(
-                    $"/admin/buckets/{Uri.EscapeDataString(path[0])}/replication/{name}?{query}",
-                    token,
-                    method
-                );
-                await foreach (
-                    var (text, line) in StreamedResult.ReadAsync(
-                        lines,
-                        VerifyJson.Default.VerifyLine,
-                        IsEnd,
-                        Unfinished
-                    )
-                )
+                await foreach (var (text, line) in client.StreamAsync(call, IsEnd, Unfinished, token))
                 {
                     if (!IsEnd(line))
                     {

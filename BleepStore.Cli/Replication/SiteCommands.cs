@@ -82,13 +82,13 @@ internal sealed class SiteCommands(CommandBuilder cli)
         var items = new Dictionary<(string Kind, string Name), SiteItem>();
         try
         {
-            var lines = client.ReadLinesAsync($"{SiteRoutes.Path}?salt={salt}", cancellationToken);
+            var call = SiteRoutes.GetSiteInventory.Call().With("salt", salt);
             await foreach (
-                var (_, item) in StreamedResult.ReadAsync(
-                    lines,
-                    SiteJson.Default.SiteItem,
+                var (_, item) in client.StreamAsync(
+                    call,
                     item => item.Kind == SiteItem.End,
-                    Unfinished
+                    Unfinished,
+                    cancellationToken
                 )
             )
             {

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using System.Text.Json;
+using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
 using BleepStore.Common;
 
@@ -33,7 +33,7 @@ internal sealed class KeyCommands(CommandBuilder cli)
                 "Show the ID of the root key in use, and the problems of the key service. Does not reveal a key.",
                 [],
                 async (_, client, token) =>
-                    await cli.PrintAsync(await client.SendAsync(HttpMethods.Get, "/admin/root-key", body: null, token))
+                    await cli.PrintAsync(await client.SendAsync(RootKeyRoutes.GetRootKey.Call(), token))
             ),
             cli.CreateAdmin(
                 "rotate",
@@ -50,26 +50,22 @@ internal sealed class KeyCommands(CommandBuilder cli)
             ),
         };
 
-    private static string Flag(ParseResult parsed, Option<bool> option) => parsed.GetValue(option) ? "true" : "false";
-
     private async Task<int> RotateAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
         client.DisableTimeout();
-        var path = $"/admin/root-key/rotate?force={Flag(parsed, _force)}&store_key={Flag(parsed, _storeKey)}";
-        return await cli.PrintAsync(await client.SendAsync(HttpMethods.Post, path, body: null, cancellationToken));
+        var call = RootKeyRoutes
+            .RotateRootKey.Call()
+            .With("force", parsed.GetValue(_force))
+            .With("store_key", parsed.GetValue(_storeKey));
+        return await cli.PrintAsync(await client.SendAsync(call, cancellationToken));
     }
 
     private async Task<int> RewrapAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
         client.DisableTimeout();
-        var text = await client.SendAsync(
-            HttpMethods.Post,
-            $"/admin/root-key/rewrap?from_memory={Flag(parsed, _fromMemory)}",
-            body: null,
-            cancellationToken
-        );
-        await cli.PrintAsync(text);
-        using var report = JsonDocument.Parse(text);
-        return report.RootElement.GetProperty("problems").GetArrayLength() == 0 ? ExitCodes.Success : ExitCodes.Failure;
+        var call = KeyServiceRoutes.RewrapKeys.Call().With("from_memory", parsed.GetValue(_fromMemory));
+        var (report, json) = await client.CallAsync(call, cancellationToken);
+        await cli.PrintAsync(json);
+        return report.Problems.Length == 0 ? ExitCodes.Success : ExitCodes.Failure;
     }
 }

@@ -97,8 +97,7 @@ internal sealed class KeyProtectCommand(CommandBuilder cli)
         var options = server.Options;
         using var client = await server.ConnectAsync(TextWriter.Null, cancellationToken);
         client.DisableTimeout();
-        var text = await client.SendAsync(HttpMethods.Post, "/admin/root-key/protect", body: null, cancellationToken);
-        var report = JsonSerializer.Deserialize(text, AdminJson.Default.ProtectionReport)!;
+        var (report, _) = await client.CallAsync(KeyServiceRoutes.ProtectKeys.Call(), cancellationToken);
         var named = parsed.GetValue(_backups) ?? [];
         string[] targets = named.Length > 0 || options.Backup.Target is null ? named : [options.Backup.Target];
         var uses = new List<BackupKeyUse>();

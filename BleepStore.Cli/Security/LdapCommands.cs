@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
 using BleepStore.Common;
@@ -34,25 +33,20 @@ internal sealed class LdapCommands(CommandBuilder cli)
                 [],
                 (_, client, token) => CheckAsync(client, token)
             ),
-            Request(
-                "list",
-                "List the directory users and groups that the store knows, with their policies.",
-                HttpMethods.Get,
-                _ => "/admin/ldap/identities"
+            Request("list", "List the directory users and groups that the store knows, with their policies.", _ =>
+                LdapRoutes.ListLdapIdentities.Call()
             ),
             Request(
                 "lookup",
                 "Show what the directory says about a user or group.",
-                HttpMethods.Get,
-                parsed => "/admin/ldap/lookup?" + SubjectOf(parsed),
+                parsed => WithSubject(LdapRoutes.LookUpLdapEntry.Call(), parsed),
                 _user,
                 _group
             ),
             Request(
                 "attach",
                 "Attach a managed policy to a directory user or group.",
-                HttpMethods.Put,
-                AttachmentOf,
+                parsed => WithAttachment(LdapRoutes.AttachLdapPolicy.Call(), parsed),
                 _policy,
                 _user,
                 _group
@@ -60,8 +54,7 @@ internal sealed class LdapCommands(CommandBuilder cli)
             Request(
                 "detach",
                 "Detach a managed policy from a directory user or group.",
-                HttpMethods.Delete,
-                AttachmentOf,
+                parsed => WithAttachment(LdapRoutes.DetachLdapPolicy.Call(), parsed),
                 _policy,
                 _user,
                 _group
@@ -71,34 +64,31 @@ internal sealed class LdapCommands(CommandBuilder cli)
     private async Task<int> CheckAsync(AdminClient client, CancellationToken cancellationToken)
     {
         client.DisableTimeout();
-        var json = await client.SendAsync(HttpMethods.Get, "/admin/ldap", body: null, cancellationToken);
+        var (status, json) = await client.CallAsync(LdapRoutes.GetLdapStatus.Call(), cancellationToken);
         await cli.PrintAsync(json);
-        return JsonSerializer.Deserialize(json, AdminJson.Default.LdapStatusView)!.Healthy
-            ? ExitCodes.Success
-            : ExitCodes.Failure;
+        return status.Healthy ? ExitCodes.Success : ExitCodes.Failure;
     }
 
-    private string AttachmentOf(ParseResult parsed) =>
-        $"/admin/ldap/attachments?arn={Uri.EscapeDataString(parsed.GetRequiredValue(_policy))}&{SubjectOf(parsed)}";
+    private RouteCall WithAttachment(RouteCall call, ParseResult parsed) =>
+        WithSubject(call, parsed).With("arn", parsed.GetValue(_policy));
 
-    private string SubjectOf(ParseResult parsed) =>
+    private RouteCall WithSubject(RouteCall call, ParseResult parsed) =>
         (parsed.GetValue(_user), parsed.GetValue(_group)) switch
         {
-            ({ } user, null) => "user=" + Uri.EscapeDataString(user),
-            (null, { } group) => "group=" + Uri.EscapeDataString(group),
+            ({ } user, null) => call.With("user", user),
+            (null, { } group) => call.With("group", group),
             _ => throw new CommandException(ExitCodes.Usage, "Pass either --user or --group."),
         };
 
     private Command Request(
         string verb,
         string description,
-        string method,
-        Func<ParseResult, string> path,
+        Func<ParseResult, RouteCall> call,
         params Symbol[] symbols
     ) => cli.CreateAdmin(verb, description, symbols, async (parsed, client, cancellationToken) =>
         {
             // The server limits each wait for the directory, and its error names the cause.
             client.DisableTimeout();
-            return await cli.PrintAsync(await client.SendAsync(method, path(parsed), body: null, cancellationToken));
+            return await cli.PrintAsync(await client.SendAsync(call(parsed), cancellationToken));
         });
 }

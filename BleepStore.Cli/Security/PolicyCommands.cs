@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
@@ -74,18 +73,18 @@ internal sealed class PolicyCommands(CommandBuilder cli)
 
     private async Task<int> CheckAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
-        var target = Target(
-            parsed,
-            "/admin/policy-check",
-            [
-                ("user", parsed.GetValue(_user)),
-                ("action", parsed.GetValue(_action)),
-                ("resource", parsed.GetValue(_resource)),
-                .. (parsed.GetValue(_context) ?? []).Select(pair => ("context", (string?)pair)),
-            ]
-        );
-        var json = await client.SendAsync(HttpMethods.Get, target, body: null, cancellationToken);
-        var result = JsonSerializer.Deserialize(json, AdminJson.Default.PolicyCheckView)!;
+        var call = PolicyCheckRoutes
+            .CheckPermission.Call()
+            .With("user", parsed.GetValue(_user))
+            .With("action", parsed.GetValue(_action))
+            .With("resource", parsed.GetValue(_resource))
+            .With("account", parsed.GetValue(_account));
+        foreach (var pair in parsed.GetValue(_context) ?? [])
+        {
+            call = call.With("context", pair);
+        }
+
+        var (result, json) = await client.CallAsync(call, cancellationToken);
         await cli.PrintAsync(
             parsed.GetValue(_json) ? json : string.Join('\n', Describe(result).Select(LogText.EscapeControls))
         );
@@ -94,25 +93,21 @@ internal sealed class PolicyCommands(CommandBuilder cli)
 
     private async Task<int> ListAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken) =>
         await cli.PrintAsync(
-            await client.ListAsync(Target(parsed, "/admin/policies", []), "policies", "next_after", cancellationToken)
+            await client.ListAsync(
+                ManagedPolicyRoutes.ListPolicies.Call().With("account", parsed.GetValue(_account)),
+                cancellationToken
+            )
         );
 
     private async Task<int> ShowAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
-        var target = Target(parsed, "/admin/policies/" + Uri.EscapeDataString(parsed.GetRequiredValue(_policy)), []);
-        var policy = JsonNode.Parse(await client.SendAsync(HttpMethods.Get, target, body: null, cancellationToken))!;
+        var call = ManagedPolicyRoutes
+            .GetPolicy.Call(parsed.GetValue(_policy))
+            .With("account", parsed.GetValue(_account));
+        var policy = JsonNode.Parse(await client.SendAsync(call, cancellationToken))!;
 
         // The API returns the stored text. As nested JSON, it is readable.
         policy["document"] = JsonNode.Parse(policy["document"]!.GetValue<string>());
         return await cli.PrintAsync(policy.ToJsonString(AdminResponse.Json));
-    }
-
-    private string Target(ParseResult parsed, string path, (string Name, string? Value)[] parameters)
-    {
-        var pairs = parameters
-            .Append((Name: "account", Value: parsed.GetValue(_account)))
-            .Where(parameter => parameter.Value is not null)
-            .Select(parameter => $"{parameter.Name}={Uri.EscapeDataString(parameter.Value!)}");
-        return $"{path}?{string.Join('&', pairs)}".TrimEnd('?');
     }
 }

@@ -146,7 +146,7 @@ public sealed class StatusCommandTests
         screen.ShouldMatch("Restart +Not safe now, because of [^.]*disk_offline");
 
         async Task<JsonNode> ReadAsync() =>
-            JsonNode.Parse(await admin.SendAsync("GET", OverviewRoutes.Path, body: null, Token))!;
+            JsonNode.Parse(await admin.SendAsync(OverviewRoutes.GetOverview.Call(), Token))!;
     }
 
     [Theory]

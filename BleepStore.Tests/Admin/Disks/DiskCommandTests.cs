@@ -275,7 +275,7 @@ public sealed class DiskCommandTests
         ];
         string? found = null;
 
-        var error = Record.Exception(() => found = DiskRoutes.Resolve(disks, name).Id);
+        var error = Record.Exception(() => found = DiskNames.Resolve(disks, name).Id);
 
         (found ?? error!.Message).ShouldContain(expected);
 

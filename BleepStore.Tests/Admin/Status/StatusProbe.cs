@@ -1,7 +1,6 @@
-using System.Text.Json;
+using BleepStore.Admin.Routes;
 using BleepStore.Admin.Status;
 using BleepStore.Api.CommandLine;
-using BleepStore.Cli.Connection;
 using BleepStore.Tests.Support.Servers;
 using BleepStore.Transfer.Backups;
 using Microsoft.Extensions.DependencyInjection;
@@ -38,7 +37,7 @@ internal static class StatusProbe
     {
         var (exitCode, output) = await server.RunCommandAsync("status", "--json");
         output.ShouldStartWith("{");
-        var view = JsonSerializer.Deserialize(output, ClientJson.Default.OverviewView)!;
+        var view = ClientJson.Parse<OverviewView>(output);
         exitCode.ShouldBe(view.Findings!.Any(finding => finding.IsProblem) ? 1 : 0, output);
         return view;
     }

@@ -49,13 +49,13 @@ internal sealed record LimitedRoute(string Name, string Group, string Method, st
                 )),
             .. services
                 .GetServices<IAdminRoutes>()
-                .SelectMany(group => group.Routes)
+                .SelectMany(group => group.Routes, (_, route) => route.Definition)
                 .Select(route => new LimitedRoute(
                     route.Name,
-                    route.Path switch
+                    route.Id switch
                     {
-                        IamImportRoutes.Path => "`bleepstore import iam`",
-                        DeclarationRoutes.ApplyPath => "`bleepstore config apply`",
+                        nameof(IamImportRoutes.ImportMinioIam) => "`bleepstore import iam`",
+                        nameof(DeclarationRoutes.ApplyDeclarations) => "`bleepstore config apply`",
                         _ => "Admin API",
                     },
                     route.Method,

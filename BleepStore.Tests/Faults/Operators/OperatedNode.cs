@@ -1,7 +1,6 @@
-using System.Text.Json;
 using BleepStore.Admin.Disks;
+using BleepStore.Admin.Routes;
 using BleepStore.Api.CommandLine;
-using BleepStore.Cli.Connection;
 using BleepStore.Cli.Disks;
 using BleepStore.Tests.Support.Processes;
 
@@ -103,10 +102,9 @@ internal sealed class OperatedNode(DriveBay bay, string directory) : IAsyncDispo
     }
 
     public async Task<DisksView> ReadStatusAsync() =>
-        JsonSerializer.Deserialize(
-            await _admin.GetStringAsync(new Uri(Server.AdminUrl!, "/admin/disks"), CancellationToken.None),
-            ClientJson.Default.DisksView
-        )!;
+        ClientJson.Parse<DisksView>(
+            await _admin.GetStringAsync(new Uri(Server.AdminUrl!, "/admin/disks"), CancellationToken.None)
+        );
 
     /// <summary>Polls the status until it satisfies a condition.</summary>
     public async Task<DisksView> WaitForStatusAsync(string description, Func<DisksView, bool> condition)

@@ -54,7 +54,7 @@ public sealed class AuditLogTests
         }
 
         var admin = Admin(server, Token);
-        foreach (var route in server.Services.GetServices<IAdminRoutes>().SelectMany(group => group.Routes))
+        foreach (var (route, _) in server.Services.GetServices<IAdminRoutes>().SelectMany(group => group.Routes))
         {
             using var request = new HttpRequestMessage(
                 new HttpMethod(route.Method),
