@@ -6,7 +6,7 @@ namespace BleepStore.Tests.Support.Repository;
 public sealed partial class ManualTests
 {
     private const int MaxWordsPerPage = 1500;
-    private const int MaxWords = 99_400;
+    private const int MaxWords = 122_000;
 
     private static readonly string[] TaskFolders = ["start", "use", "deploy", "operate", "move-in"];
     private static readonly string[] LookupFolders = ["reference", "internals"];
@@ -36,9 +36,9 @@ public sealed partial class ManualTests
             .ShouldBeEmpty();
 
     [Fact]
-    public void The_task_and_reference_pages_together_stay_within_the_word_limit() =>
+    public void The_written_pages_together_stay_within_the_word_limit() =>
         ListPages("")
-            .Except(ListPages("internals", "adr"), StringComparer.Ordinal)
+            .Except(ListPages("adr"), StringComparer.Ordinal)
             .Except(GeneratedPages.Select(RepositoryFiles.Absolute).Select(Path.GetFullPath), StringComparer.Ordinal)
             .Sum(CountWords)
             .ShouldBeLessThanOrEqualTo(MaxWords);
