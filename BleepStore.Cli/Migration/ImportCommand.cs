@@ -25,7 +25,6 @@ internal sealed class ImportCommand(CommandBuilder cli)
     private const int DefaultParallelism = 32;
     private const int MaxParallelism = 512;
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Argument<string?> _source = new("SOURCE")
     {
@@ -71,6 +70,7 @@ internal sealed class ImportCommand(CommandBuilder cli)
     {
         Description = "Also copy versions that were imported earlier and then deleted from this store",
     };
+    private readonly Option<string?> _rate = RateOption.Create();
     private readonly Option<int?> _parallel = new("--parallel")
     {
         Description = "Number of object keys to process in parallel (default: 32)",
@@ -94,6 +94,7 @@ internal sealed class ImportCommand(CommandBuilder cli)
                 _delete,
                 _recopy,
                 _parallel,
+                _rate,
                 _json,
             ],
             _url,
@@ -104,6 +105,7 @@ internal sealed class ImportCommand(CommandBuilder cli)
     {
         var bucket = ReadBucket(parsed);
         var settings = ReadOptions(parsed);
+        var rate = RateOption.Parse(parsed.GetValue(_rate));
         var verifies = parsed.GetValue(_verify);
         var server = await store.ResolveS3UrlAsync(cancellationToken);
         var options = store.Options;
@@ -120,12 +122,7 @@ internal sealed class ImportCommand(CommandBuilder cli)
 
         using var driveHandler = drives is null ? null : new DriveHandler(drives);
         using var signals = new StopSignals(cancellationToken);
-        using var sourceHandler = new SocketsHttpHandler
-        {
-            AllowAutoRedirect = false,
-            UseCookies = false,
-            ConnectTimeout = ConnectTimeout,
-        };
+        using var sourceHandler = new TransferHandler(TimeProvider.System);
         using var targetHandler = store.CreateS3Handler(TextWriter.Null);
         using var source = driveHandler is null
             ? Connect(parsed, sourceHandler)
@@ -145,6 +142,9 @@ internal sealed class ImportCommand(CommandBuilder cli)
             targetHandler,
             cli.Time
         );
+        source.Line.Limit(rate);
+        source.Line.ReportWaits("the source", progress.WriteLine);
+        target.Line.ReportWaits("BleepStore", progress.WriteLine);
         using var run = new ImportRun(source, target, settings, progress, cli.Time);
         try
         {
@@ -155,7 +155,7 @@ internal sealed class ImportCommand(CommandBuilder cli)
                 && !signals.Stop.IsCancellationRequested
             )
             {
-                progress.WriteLine(Describe(progress, settings.IsDryRun, verifies));
+                progress.WriteLine(Describe(progress, settings.IsDryRun, verifies, source.Line.MovedBytes));
             }
 
             await work;
@@ -167,11 +167,11 @@ internal sealed class ImportCommand(CommandBuilder cli)
             );
             return ExitCodes.Interrupted;
         }
-        catch (Exception e) when (RemoteRetries.IsFailure(e, signals.Stop))
+        catch (Exception e) when (RemoteFailures.IsFailure(e, signals.Stop))
         {
             throw new CommandException(
                 ExitCodes.Failure,
-                $"Failed to list the source's buckets. {LogText.Escape(RemoteRetries.Describe(e))}",
+                $"Failed to list the source's buckets. {LogText.Escape(RemoteFailures.Describe(e))}",
                 e
             );
         }
@@ -262,9 +262,12 @@ internal sealed class ImportCommand(CommandBuilder cli)
             : throw new ConfigurationException("--parallel must be between 1 and 512.");
     }
 
-    private static string Describe(ImportProgress progress, bool isDryRun, bool verifies)
+    private static string Describe(ImportProgress progress, bool isDryRun, bool verifies, long receivedBytes = 0)
     {
-        var size = ByteSizes.Describe(progress[ImportCount.Bytes]);
+        var size =
+            receivedBytes > progress[ImportCount.Bytes]
+                ? $"{ByteSizes.Describe(receivedBytes)} received"
+                : ByteSizes.Describe(progress[ImportCount.Bytes]);
         var would = isDryRun ? "would be " : "";
         (ImportCount Count, string Text)[] optional =
         [

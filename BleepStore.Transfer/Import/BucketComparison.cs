@@ -17,24 +17,10 @@ internal sealed class BucketComparison(ImportRun run, RemoteBucket source, Remot
 
     public static async Task RunAsync(ImportRun run, BucketMapping mapping, CancellationToken cancellationToken)
     {
-        var source = await RemoteBucket.OpenAsync(
-            run.Source,
-            run.Retries,
-            mapping.Source,
-            mapping.Prefix,
-            cancellationToken
-        );
-        var target = await RemoteBucket.OpenAsync(
-            run.Target,
-            run.Retries,
-            mapping.Target,
-            mapping.Prefix,
-            cancellationToken
-        );
+        var source = await RemoteBucket.OpenAsync(run.Source, mapping.Source, mapping.Prefix, cancellationToken);
+        var target = await RemoteBucket.OpenAsync(run.Target, mapping.Target, mapping.Prefix, cancellationToken);
         var comparison = new BucketComparison(run, source, target);
-        var server = await new TargetBucket(run.Target, run.Retries, mapping.Target).DescribeServerAsync(
-            cancellationToken
-        );
+        var server = await new TargetBucket(run.Target, mapping.Target).DescribeServerAsync(cancellationToken);
         comparison.Compare(
             await RemoteSettings.ReadAsync(source, mapping.Target, server, cancellationToken),
             await RemoteSettings.ReadAsync(target, mapping.Target, server, cancellationToken)
@@ -114,9 +100,9 @@ internal sealed class BucketComparison(ImportRun run, RemoteBucket source, Remot
                     Report(subject, difference);
                 }
             }
-            catch (Exception e) when (RemoteRetries.IsFailure(e, cancellationToken))
+            catch (Exception e) when (RemoteFailures.IsFailure(e, cancellationToken))
             {
-                run.Progress.Report(ImportCount.Failed, NotCompared, subject, RemoteRetries.Describe(e));
+                run.Progress.Report(ImportCount.Failed, NotCompared, subject, RemoteFailures.Describe(e));
             }
         }
     }
@@ -136,8 +122,8 @@ internal sealed class BucketComparison(ImportRun run, RemoteBucket source, Remot
         }
 
         var both = await Task.WhenAll(
-            run.Retries.RunAsync(() => ReadAsync(source, original, cancellationToken), cancellationToken),
-            run.Retries.RunAsync(() => ReadAsync(target, copy, cancellationToken), cancellationToken)
+            ReadAsync(source, original, cancellationToken),
+            ReadAsync(target, copy, cancellationToken)
         );
         run.Progress.Add(ImportCount.Compared);
         run.Progress.Add(ImportCount.Bytes, original.Size);
@@ -182,24 +168,21 @@ internal sealed class BucketComparison(ImportRun run, RemoteBucket source, Remot
     )
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        var (response, headers) = version.IsDeleteMarker
+        var (body, headers) = version.IsDeleteMarker
             ? default
-            : await bucket.OpenAsync(HttpMethod.Get, version, partNumber: null, cancellationToken);
-        if (response is not null)
+            : await bucket.DownloadAsync(version, partNumber: null, range: null, cancellationToken);
+        if (body is not null)
         {
-            using var disposing = response;
-            using var stall = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            await RelayContent.ReadAsync(response.Content, version.Size, AppendAsync, stall);
+            await using var disposing = body;
+            using var reader = new SizedReader(body, version.Size);
+            do
+            {
+                hash.AppendData((await reader.ReadAsync(cancellationToken)).Span);
+            } while (!reader.IsAtEnd);
         }
 
         var record = await bucket.DescribeAsync(version, headers, trustsTagCount: false, cancellationToken);
         return new ReadVersion(record, Convert.ToHexString(hash.GetHashAndReset()));
-
-        ValueTask AppendAsync(ReadOnlyMemory<byte> chunk)
-        {
-            hash.AppendData(chunk.Span);
-            return ValueTask.CompletedTask;
-        }
     }
 
     private void Report(string subject, string reason) =>

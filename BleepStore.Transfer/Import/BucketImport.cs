@@ -28,7 +28,6 @@ internal sealed class BucketImport(
     private readonly VersionCopier _copier = new(
         source,
         target,
-        run.Retries,
         ImportMark.ForSource(run.Source.Address, mapping.Source),
         bucket,
         version => ReportUnverified(run.Progress, mapping.Source, version)
@@ -46,14 +45,8 @@ internal sealed class BucketImport(
     )
     {
         // Write nothing to the target before verifying that the source can be read.
-        var source = await RemoteBucket.OpenAsync(
-            run.Source,
-            run.Retries,
-            mapping.Source,
-            mapping.Prefix,
-            cancellationToken
-        );
-        var target = new TargetBucket(run.Target, run.Retries, mapping.Target);
+        var source = await RemoteBucket.OpenAsync(run.Source, mapping.Source, mapping.Prefix, cancellationToken);
+        var target = new TargetBucket(run.Target, mapping.Target);
         var server = await target.DescribeServerAsync(cancellationToken);
         var settings = await RemoteSettings.ReadAsync(source, mapping.Target, server, cancellationToken);
         run.NoteSource(source);
@@ -324,10 +317,10 @@ internal sealed class BucketImport(
             Count(version, ImportCount.Copied, losses);
             return true;
         }
-        catch (Exception e) when (RemoteRetries.IsFailure(e, cancellationToken))
+        catch (Exception e) when (RemoteFailures.IsFailure(e, cancellationToken))
         {
             _isIncomplete = true;
-            _progress.NotCopied(Subject(version.Source), RemoteRetries.Describe(e));
+            _progress.NotCopied(Subject(version.Source), RemoteFailures.Describe(e));
             return false;
         }
     }
@@ -346,14 +339,14 @@ internal sealed class BucketImport(
             var (result, losses) = await _copier.RefreshAsync(version, run.Options.IsDryRun, cancellationToken);
             Count(version, result, losses);
         }
-        catch (Exception e) when (RemoteRetries.IsFailure(e, cancellationToken))
+        catch (Exception e) when (RemoteFailures.IsFailure(e, cancellationToken))
         {
             // The update failed, so the copy may lack a lock or tag that would keep a lifecycle rule from deleting it. Mark the import as
             // incomplete, so that the lifecycle rules are not applied.
             _isIncomplete = true;
             _progress.NotPreserved(
                 Subject(version.Source),
-                $"The copy could not be brought up to date. {RemoteRetries.Describe(e)}"
+                $"The copy could not be brought up to date. {RemoteFailures.Describe(e)}"
             );
         }
     }
@@ -399,15 +392,17 @@ internal sealed class BucketImport(
 
                 if (!run.Options.Deletes)
                 {
-                    return "Use --delete to remove it.";
+                    return run.Source.IsDrives
+                        ? "The drives do not have it. It is kept."
+                        : "Use --delete to remove it.";
                 }
 
                 return !isComplete ? "It is kept until the key's other versions are copied." : null;
             }
         }
-        catch (Exception e) when (RemoteRetries.IsFailure(e, cancellationToken))
+        catch (Exception e) when (RemoteFailures.IsFailure(e, cancellationToken))
         {
-            _progress.Report(ImportCount.Failed, "not removed", subject, RemoteRetries.Describe(e));
+            _progress.Report(ImportCount.Failed, "not removed", subject, RemoteFailures.Describe(e));
         }
     }
 

@@ -39,8 +39,6 @@ internal sealed class ImportRun(
 
     public TimeProvider Time { get; } = time;
 
-    public RemoteRetries Retries { get; } = new(time);
-
     public SpaceForecast Space { get; } = new();
 
     public async Task<List<BucketMapping>> ListBucketsAsync(CancellationToken cancellationToken)
@@ -51,7 +49,7 @@ internal sealed class ImportRun(
         {
             var call = new S3Call(HttpMethod.Get, null, null, ("continuation-token", token));
             var page = S3Documents.Parse(
-                await Retries.RunAsync(() => Source.ReadAsync(call, cancellationToken), cancellationToken)
+                await Source.Line.RunAsync(() => Source.ReadAsync(call, cancellationToken), cancellationToken)
             );
             var list = page.Element("Buckets")
                 ?? (
@@ -205,9 +203,9 @@ internal sealed class ImportRun(
             {
                 await process(bucket);
             }
-            catch (Exception e) when (RemoteRetries.IsFailure(e, cancellationToken))
+            catch (Exception e) when (RemoteFailures.IsFailure(e, cancellationToken))
             {
-                Progress.Report(ImportCount.Failed, finding, $"bucket {bucket.Source}", RemoteRetries.Describe(e));
+                Progress.Report(ImportCount.Failed, finding, $"bucket {bucket.Source}", RemoteFailures.Describe(e));
             }
         });
     }

@@ -1,75 +1,41 @@
-using System.Buffers;
 using System.Net;
+using BleepStore.Common;
 using BleepStore.Transfer.Remote;
 
 namespace BleepStore.Transfer.Import;
 
-/// <summary>Streams a response body from the source into a request to the target, without buffering it.</summary>
+/// <summary>Streams a download from the source into one request to the target.</summary>
 /// <param name="size">The exact number of bytes that the source must send.</param>
-/// <param name="stall">The token source that is canceled if the transfer makes no progress.</param>
+/// <param name="stall">Times out the target. It pauses while the source is read, which has its own timeout and retries.</param>
 /// <param name="check">Receives a copy of the data, if it is not null.</param>
 internal sealed class RelayContent(
-    HttpContent source,
+    Stream source,
     long size,
-    CancellationTokenSource stall,
+    StallTimer stall,
+    TransferRetry retry,
     MultipartETagCheck? check
 ) : HttpContent
 {
-    private const int BufferBytes = 256 << 10;
+    private SizedReader? _reader = new(source, size);
+    private ReadOnlyMemory<byte> _chunk;
 
-    /// <summary>Reads a body to its end, and passes each chunk to <paramref name="write"/>.</summary>
-    /// <exception cref="IOException">The body's length differs from <paramref name="size"/>.</exception>
-    public static async Task ReadAsync(
-        HttpContent source,
-        long size,
-        Func<ReadOnlyMemory<byte>, ValueTask> write,
-        CancellationTokenSource stall
-    )
+    /// <summary>
+    /// Downloads the first chunk. Call it before sending. The target limits a body's average rate, and this chunk keeps the average above
+    /// that limit for longer than an import waits for its source.
+    /// </summary>
+    public Task PrepareAsync() => ReadAsync(_reader!);
+
+    protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
     {
-        var buffer = ArrayPool<byte>.Shared.Rent((int)Math.Min(size + 1, BufferBytes));
-        try
+        // This method can outlast a rejected request, so it takes over the pooled buffer.
+        using var reader = Interlocked.Exchange(ref _reader, null)
+            ?? throw new IOException("The data was already sent.");
+        await stream.WriteAsync(_chunk, stall.Token);
+        while (!reader.IsAtEnd)
         {
-            await using var body = await source.ReadAsStreamAsync(stall.Token);
-            for (var left = size; ; )
-            {
-                stall.CancelAfter(S3Endpoint.StallTimeout);
-
-                // Request one byte more than expected. This detects an oversized body before the final chunk is sent to the target.
-                var wanted = (int)Math.Min(left + 1, buffer.Length);
-                wanted -= wanted == left ? 1 : 0;
-                var count = await body.ReadAtLeastAsync(
-                    buffer.AsMemory(0, wanted),
-                    wanted,
-                    throwOnEndOfStream: false,
-                    stall.Token
-                );
-                left -= count;
-                if (left < 0 || (count < wanted && left > 0))
-                {
-                    throw new IOException("The length of the data differs from the object's listed size.");
-                }
-
-                await write(buffer.AsMemory(0, count));
-                if (left == 0)
-                {
-                    return;
-                }
-            }
-        }
-        finally
-        {
-            ArrayPool<byte>.Shared.Return(buffer);
-        }
-    }
-
-    protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context)
-    {
-        return ReadAsync(source, size, WriteAsync, stall);
-
-        ValueTask WriteAsync(ReadOnlyMemory<byte> chunk)
-        {
-            check?.Append(chunk.Span);
-            return stream.WriteAsync(chunk, stall.Token);
+            await ReadAsync(reader);
+            retry.OnProgress();
+            await stream.WriteAsync(_chunk, stall.Token);
         }
     }
 
@@ -77,5 +43,19 @@ internal sealed class RelayContent(
     {
         length = size;
         return true;
+    }
+
+    protected override void Dispose(bool disposing)
+    {
+        Interlocked.Exchange(ref _reader, null)?.Dispose();
+        base.Dispose(disposing);
+    }
+
+    private async Task ReadAsync(SizedReader reader)
+    {
+        stall.Pause();
+        _chunk = await SourceException.WrapAsync(() => reader.ReadAsync(stall.Token), stall.Token);
+        check?.Append(_chunk.Span);
+        stall.Restart();
     }
 }

@@ -10,20 +10,19 @@ using BleepStore.Transfer.Remote;
 
 namespace BleepStore.Transfer.Import;
 
-/// <summary>Reads the settings and versions of a bucket on any S3 server. Methods that read a version do not retry.</summary>
+/// <summary>Reads the settings and versions of a bucket on any S3 server. Every method retries.</summary>
 internal sealed class RemoteBucket
 {
     private const int SampleCount = 16;
 
-    private readonly RemoteRetries _retries;
     private string? _ownerId;
 
-    private RemoteBucket(S3Endpoint endpoint, RemoteRetries retries, string name, bool? isVersioned)
+    private RemoteBucket(S3Endpoint endpoint, string name, bool? isVersioned)
     {
         Endpoint = endpoint;
-        _retries = retries;
+
         Name = name;
-        Listing = new RemoteListing(endpoint, retries, name, isVersioned);
+        Listing = new RemoteListing(endpoint, name, isVersioned);
     }
 
     public S3Endpoint Endpoint { get; }
@@ -52,7 +51,6 @@ internal sealed class RemoteBucket
     /// <summary>Opens a bucket and verifies that it can be listed.</summary>
     public static async Task<RemoteBucket> OpenAsync(
         S3Endpoint endpoint,
-        RemoteRetries retries,
         string name,
         string prefix,
         CancellationToken cancellationToken
@@ -61,7 +59,7 @@ internal sealed class RemoteBucket
         bool? isVersioned;
         try
         {
-            var versioning = await new RemoteBucket(endpoint, retries, name, isVersioned: null).FindSettingAsync(
+            var versioning = await new RemoteBucket(endpoint, name, isVersioned: null).FindSettingAsync(
                 "versioning",
                 cancellationToken
             );
@@ -74,7 +72,7 @@ internal sealed class RemoteBucket
             isVersioned = null;
         }
 
-        var bucket = new RemoteBucket(endpoint, retries, name, isVersioned);
+        var bucket = new RemoteBucket(endpoint, name, isVersioned);
         bucket.Samples = await bucket
             .Listing.ListAsync(prefix, SampleCount, cancellationToken)
             .Take(SampleCount)
@@ -90,7 +88,7 @@ internal sealed class RemoteBucket
     {
         try
         {
-            var text = await _retries.RunAsync(
+            var text = await Endpoint.Line.RunAsync(
                 () => Endpoint.ReadAsync(new S3Call(HttpMethod.Get, Name, null, (subresource, "")), cancellationToken),
                 cancellationToken
             );
@@ -125,31 +123,58 @@ internal sealed class RemoteBucket
         return document is not null && isReal ? ParseAcl(document) : null;
     }
 
-    /// <summary>Sends GetObject or HeadObject for a version, or for one of its parts.</summary>
+    /// <summary>Sends HeadObject for a version, or for one of its parts.</summary>
     /// <exception cref="InvalidDataException">The version cannot be read, or is no longer the version that was listed.</exception>
-    public async Task<(HttpResponseMessage Response, RemoteHeaders Headers)> OpenAsync(
-        HttpMethod method,
+    public async Task<RemoteHeaders> HeadAsync(
         RemoteVersion version,
         int? partNumber,
-        CancellationToken cancellationToken,
-        string? range = null
+        CancellationToken cancellationToken
+    )
+    {
+        var call = CreateCall(HttpMethod.Head, version, partNumber, range: null);
+        var (response, headers) = await OpenAsync(call, version, partNumber, cancellationToken);
+        response.Dispose();
+        return headers;
+    }
+
+    /// <summary>Opens the data of a version, or one of its parts or ranges. The stream resumes after a failure.</summary>
+    /// <exception cref="InvalidDataException">The version cannot be read, or is no longer the version that was listed.</exception>
+    public async Task<(Stream Body, RemoteHeaders Headers)> DownloadAsync(
+        RemoteVersion version,
+        int? partNumber,
+        string? range,
+        CancellationToken cancellationToken
+    )
+    {
+        var call = CreateCall(HttpMethod.Get, version, partNumber, range);
+        var (response, headers) = await OpenAsync(call, version, partNumber, cancellationToken);
+        return (await ResumableDownload.OpenAsync(Endpoint, call, response, cancellationToken), headers);
+    }
+
+    private S3Call CreateCall(HttpMethod method, RemoteVersion version, int? partNumber, string? range) =>
+        new(
+            method,
+            Name,
+            version.Key,
+            IdOf(version.VersionId),
+            ("partNumber", partNumber?.ToString(CultureInfo.InvariantCulture))
+        )
+        {
+            Headers = [range is null ? ("x-amz-checksum-mode", "ENABLED") : ("range", range)],
+        };
+
+    private async Task<(HttpResponseMessage Response, RemoteHeaders Headers)> OpenAsync(
+        S3Call call,
+        RemoteVersion version,
+        int? partNumber,
+        CancellationToken cancellationToken
     )
     {
         HttpResponseMessage response;
         try
         {
-            var call = new S3Call(
-                method,
-                Name,
-                version.Key,
-                IdOf(version.VersionId),
-                ("partNumber", partNumber?.ToString(CultureInfo.InvariantCulture))
-            );
-            response = await Endpoint.SendAsync(
-                call with
-                {
-                    Headers = [range is null ? ("x-amz-checksum-mode", "ENABLED") : ("range", range)],
-                },
+            response = await Endpoint.Line.RunAsync(
+                () => Endpoint.SendAsync(call, cancellationToken),
                 cancellationToken
             );
         }
@@ -228,7 +253,7 @@ internal sealed class RemoteBucket
     {
         try
         {
-            await _retries.RunAsync(
+            await Endpoint.Line.RunAsync(
                 () =>
                     Endpoint.ReadAsync(
                         new S3Call(HttpMethod.Get, Name, version.Key, IdOf(version.VersionId), (subresource, "")),
@@ -273,7 +298,7 @@ internal sealed class RemoteBucket
         {
             // Use GET, because a HEAD response has no error code to distinguish a missing version from a missing bucket.
             var call = new S3Call(HttpMethod.Get, Name, key, IdOf(versionId)) { Headers = [("range", "bytes=0-0")] };
-            using var response = await _retries.RunAsync(
+            using var response = await Endpoint.Line.RunAsync(
                 () => Endpoint.SendAsync(call, cancellationToken),
                 cancellationToken
             );
@@ -296,8 +321,9 @@ internal sealed class RemoteBucket
     {
         try
         {
-            var text = await Endpoint.ReadAsync(
-                new S3Call(HttpMethod.Get, Name, version.Key, IdOf(version.VersionId), (subresource, "")),
+            var call = new S3Call(HttpMethod.Get, Name, version.Key, IdOf(version.VersionId), (subresource, ""));
+            var text = await Endpoint.Line.RunAsync(
+                () => Endpoint.ReadAsync(call, cancellationToken),
                 cancellationToken
             );
             return text.Length == 0 ? null : S3Documents.Parse(text);

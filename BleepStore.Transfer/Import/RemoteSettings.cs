@@ -138,7 +138,7 @@ internal sealed class RemoteSettings(SettingsResponse server)
                 .Select(value => value?.ToJsonString())
                 .FirstOrDefault(bytes => bytes is not (null or "0"));
         }
-        catch (Exception e) when (RemoteRetries.IsFailure(e, cancellationToken))
+        catch (Exception e) when (RemoteFailures.IsFailure(e, cancellationToken))
         {
             IsQuotaUnknown = e is not S3CallException { Status: HttpStatusCode.NotFound };
         }
@@ -165,12 +165,12 @@ internal sealed class RemoteSettings(SettingsResponse server)
         {
             await read();
         }
-        catch (Exception e) when (e is PolicyException || RemoteRetries.IsFailure(e, cancellationToken))
+        catch (Exception e) when (e is PolicyException || RemoteFailures.IsFailure(e, cancellationToken))
         {
             Losses.Add(
                 (
                     title,
-                    $"The setting could not be read. {(e is PolicyException invalid ? invalid.Explanation : RemoteRetries.Describe(e))}"
+                    $"The setting could not be read. {(e is PolicyException invalid ? invalid.Explanation : RemoteFailures.Describe(e))}"
                 )
             );
         }

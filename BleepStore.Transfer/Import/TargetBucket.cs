@@ -9,9 +9,11 @@ using BleepStore.Transfer.Remote;
 namespace BleepStore.Transfer.Import;
 
 /// <summary>Sends the import's requests to one bucket on the target server, using <see cref="ImportProtocol"/>.</summary>
-internal sealed class TargetBucket(S3Endpoint endpoint, RemoteRetries retries, string name)
+internal sealed class TargetBucket(S3Endpoint endpoint, string name)
 {
     public string Name { get; } = name;
+
+    public TransferLine Line => endpoint.Line;
 
     public Task<SettingsResponse> ApplyAsync(SettingsRequest request, CancellationToken cancellationToken) =>
         ExchangeAsync(
@@ -108,7 +110,7 @@ internal sealed class TargetBucket(S3Endpoint endpoint, RemoteRetries retries, s
     {
         var call = CreateCall(action) with { Document = JsonSerializer.SerializeToUtf8Bytes(request, requestType) };
         return JsonSerializer.Deserialize(
-            await retries.RunAsync(() => endpoint.ReadAsync(call, cancellationToken), cancellationToken),
+            await endpoint.Line.RunAsync(() => endpoint.ReadAsync(call, cancellationToken), cancellationToken),
             responseType
         ) ?? throw new JsonException();
     }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using BleepStore.Common;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Operations.Import;
 using BleepStore.S3.Rules.Encryption;
@@ -16,7 +17,6 @@ namespace BleepStore.Transfer.Import;
 internal sealed class VersionCopier(
     RemoteBucket source,
     TargetBucket target,
-    RemoteRetries retries,
     ImportMark origin,
     SettingsResponse bucket,
     Action<ObjectRecord> onUnverified
@@ -39,7 +39,7 @@ internal sealed class VersionCopier(
         var losses =
             hasParts == true || plan.Source.Size > S3Limits.MaxPutBytes
                 ? await CopyPartsAsync(plan, hasParts == true ? parts : null, cancellationToken)
-                : await retries.RunAsync(() => CopyWholeAsync(plan, cancellationToken), cancellationToken);
+                : await RetryAsync(retry => CopyWholeAsync(plan, retry, cancellationToken), cancellationToken);
         return hasParts == false
             ? [.. losses, "The part boundaries were dropped, because the part numbers have gaps."]
             : losses;
@@ -97,29 +97,16 @@ internal sealed class VersionCopier(
     }
 
     /// <summary>Reads a version's properties without its data.</summary>
-    public Task<(VersionRequest Request, List<string> Losses)> DescribeAsync(
+    public async Task<(VersionRequest Request, List<string> Losses)> DescribeAsync(
         VersionPlan plan,
         CancellationToken cancellationToken
-    ) =>
-        retries.RunAsync(
-            async () =>
-            {
-                if (plan.Source.IsDeleteMarker)
-                {
-                    return await DescribeAsync(plan, headers: null, cancellationToken);
-                }
-
-                var (response, headers) = await source.OpenAsync(
-                    HttpMethod.Head,
-                    plan.Source,
-                    partNumber: null,
-                    cancellationToken
-                );
-                response.Dispose();
-                return await DescribeAsync(plan, headers, cancellationToken);
-            },
-            cancellationToken
-        );
+    )
+    {
+        var headers = plan.Source.IsDeleteMarker
+            ? null
+            : await source.HeadAsync(plan.Source, partNumber: null, cancellationToken);
+        return await DescribeAsync(plan, headers, cancellationToken);
+    }
 
     public Task RemoveAsync(StoredVersion stored, CancellationToken cancellationToken) =>
         SendAsync(
@@ -202,14 +189,21 @@ internal sealed class VersionCopier(
         return (new VersionRequest(version, plan.Stored?.Order, plan.IsCurrent, bucket.HasLocalEncryption), losses);
     }
 
-    private async Task<List<string>> CopyWholeAsync(VersionPlan plan, CancellationToken cancellationToken)
+    private async Task<List<string>> CopyWholeAsync(
+        VersionPlan plan,
+        TransferRetry retry,
+        CancellationToken cancellationToken
+    )
     {
-        var (response, headers) = plan.Source.IsDeleteMarker
+        var (body, headers) = plan.Source.IsDeleteMarker
             ? default
-            : await source.OpenAsync(HttpMethod.Get, plan.Source, partNumber: null, cancellationToken);
-        using (response)
+            : await DownloadAsync(plan.Source, partNumber: null, range: null, cancellationToken);
+        await using (body)
         {
-            var (request, losses) = await DescribeAsync(plan, headers, cancellationToken);
+            var (request, losses) = await SourceException.WrapAsync(
+                () => DescribeAsync(plan, headers, cancellationToken),
+                cancellationToken
+            );
             request =
                 request.Version.Checksum?.Type == (int)ChecksumType.Composite
                     ? WithoutChecksum(request, losses)
@@ -217,9 +211,17 @@ internal sealed class VersionCopier(
             using var check = request.Version is { Checksum: null, Encryption: null }
                 ? new MultipartETagCheck(plan.Source.ETag, plan.Source.Size)
                 : null;
-            var stored = response is null
+            var stored = body is null
                 ? await target.SendAsync(ImportProtocol.Add, request, content: null, cancellationToken)
-                : await RelayAsync(ImportProtocol.Add, request, response, plan.Source.Size, check, cancellationToken);
+                : await RelayAsync(
+                    ImportProtocol.Add,
+                    request,
+                    body,
+                    plan.Source.Size,
+                    retry,
+                    check,
+                    cancellationToken
+                );
             if (stored.IsUnverified && check?.Matches() != true)
             {
                 onUnverified(request.Version);
@@ -261,7 +263,7 @@ internal sealed class VersionCopier(
                 CancellationToken = cancellationToken,
             };
             await Parallel.ForAsync(1, count + 1, options, async (number, token) =>
-                await retries.RunAsync(() => CopyPartAsync(number, token), token)
+                await RetryAsync(retry => CopyPartAsync(number, retry, token), token)
             );
             var stored = await SendAsync(
                 ImportProtocol.Add,
@@ -278,13 +280,13 @@ internal sealed class VersionCopier(
 
             return [.. losses, .. stored.Losses];
         }
-        catch (Exception e) when (RemoteRetries.IsFailure(e, cancellationToken))
+        catch (Exception e) when (RemoteFailures.IsFailure(e, cancellationToken))
         {
             await AbortAsync(request, cancellationToken);
             throw;
         }
 
-        async Task<VersionResponse> CopyPartAsync(int number, CancellationToken token)
+        async Task<VersionResponse> CopyPartAsync(int number, TransferRetry retry, CancellationToken token)
         {
             var start = (number - 1) * RangeBytes;
             var range = parts is null
@@ -293,28 +295,13 @@ internal sealed class VersionCopier(
                     $"bytes={start}-{Math.Min(start + RangeBytes, plan.Source.Size) - 1}"
                 )
                 : null;
-            var (response, headers) = await source.OpenAsync(
-                HttpMethod.Get,
-                plan.Source,
-                parts is null ? null : number,
-                token,
-                range
-            );
-            using (response)
+            var (body, headers) = await DownloadAsync(plan.Source, parts is null ? null : number, range, token);
+            await using (body)
             {
                 var size = headers.Number("Content-Length")
                     ?? throw new InvalidDataException("The source did not state the length of a part.");
-                return await RelayAsync(
-                    ImportProtocol.AddPart,
-                    request with
-                    {
-                        PartNumber = number,
-                    },
-                    response,
-                    size,
-                    check: null,
-                    token
-                );
+                var part = request with { PartNumber = number };
+                return await RelayAsync(ImportProtocol.AddPart, part, body, size, retry, check: null, token);
             }
         }
     }
@@ -329,11 +316,7 @@ internal sealed class VersionCopier(
         {
             // Some sources do not count parts by position. To detect a gap in an object with N parts, request part N. If there is a gap, part N
             // is either missing or not the last part of the object.
-            var (response, headers) = await retries.RunAsync(
-                () => source.OpenAsync(HttpMethod.Head, version, parts, cancellationToken),
-                cancellationToken
-            );
-            response.Dispose();
+            var headers = await source.HeadAsync(version, parts, cancellationToken);
             var end = string.Create(CultureInfo.InvariantCulture, $"-{version.Size - 1}/{version.Size}");
             return headers.Number("x-amz-mp-parts-count") == parts
                 ? headers["Content-Range"]?.EndsWith(end, StringComparison.Ordinal) != false
@@ -351,24 +334,40 @@ internal sealed class VersionCopier(
         {
             await target.SendAsync(ImportProtocol.AbortUpload, request, content: null, cancellationToken);
         }
-        catch (Exception e) when (RemoteRetries.IsFailure(e, cancellationToken))
+        catch (Exception e) when (RemoteFailures.IsFailure(e, cancellationToken))
         {
             // Ignore the failure. The next attempt to copy the version aborts the leftover upload.
         }
     }
 
+    private Task<(Stream Body, RemoteHeaders Headers)> DownloadAsync(
+        RemoteVersion version,
+        int? partNumber,
+        string? range,
+        CancellationToken cancellationToken
+    ) =>
+        SourceException.WrapAsync(
+            () => source.DownloadAsync(version, partNumber, range, cancellationToken),
+            cancellationToken
+        );
+
+    // Only a failure of the target starts a copy again.
+    private Task<T> RetryAsync<T>(Func<TransferRetry, Task<T>> copy, CancellationToken cancellationToken) =>
+        target.Line.Policy.RunAsync(copy, RemoteFailures.Classify, cancellationToken);
+
     private async Task<VersionResponse> RelayAsync(
         string action,
         VersionRequest request,
-        HttpResponseMessage response,
+        Stream body,
         long size,
+        TransferRetry retry,
         MultipartETagCheck? check,
         CancellationToken cancellationToken
     )
     {
-        using var stall = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        stall.CancelAfter(S3Endpoint.StallTimeout);
-        using var content = new RelayContent(response.Content, size, stall, check);
+        using var stall = target.Line.StartStallTimer(cancellationToken);
+        using var content = new RelayContent(body, size, stall, retry, check);
+        await content.PrepareAsync();
         return await target.SendAsync(action, request, content, stall.Token);
     }
 
@@ -376,7 +375,11 @@ internal sealed class VersionCopier(
         string action,
         VersionRequest request,
         CancellationToken cancellationToken
-    ) => retries.RunAsync(() => target.SendAsync(action, request, content: null, cancellationToken), cancellationToken);
+    ) =>
+        target.Line.RunAsync(
+            () => target.SendAsync(action, request, content: null, cancellationToken),
+            cancellationToken
+        );
 
     private static VersionRequest WithoutChecksum(VersionRequest request, List<string> losses)
     {

@@ -47,7 +47,10 @@ internal static class RemoteFailures
         e switch
         {
             S3CallException error => Classify(error.Status, error.Code),
-            AmazonServiceException { StatusCode: > 0 } error => Classify(error.StatusCode, error.ErrorCode),
+            AmazonServiceException { StatusCode: >= HttpStatusCode.OK } error => Classify(
+                error.StatusCode,
+                error.ErrorCode
+            ),
             AmazonServiceException or AmazonClientException when e.InnerException is { } cause => Classify(cause),
 
             // A reset during the handshake says nothing about the certificate.
@@ -73,4 +76,17 @@ internal static class RemoteFailures
 }
 
 /// <summary>The source of a copy has failed after its own retries, so the request to the target must not be repeated.</summary>
-internal sealed class SourceException(Exception cause) : Exception(RemoteFailures.Describe(cause), cause);
+internal sealed class SourceException(Exception cause) : Exception(RemoteFailures.Describe(cause), cause)
+{
+    public static async Task<T> WrapAsync<T>(Func<Task<T>> read, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await read();
+        }
+        catch (Exception e) when (RemoteFailures.IsFailure(e, cancellationToken))
+        {
+            throw new SourceException(e);
+        }
+    }
+}

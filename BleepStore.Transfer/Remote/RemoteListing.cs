@@ -37,7 +37,7 @@ internal sealed record RemoteVersion(
 
 /// <summary>Lists the versions of a bucket on any S3 server, one page at a time.</summary>
 /// <param name="isVersioned">Null if the bucket's versioning state is unknown.</param>
-internal sealed class RemoteListing(S3Endpoint endpoint, RemoteRetries retries, string bucket, bool? isVersioned)
+internal sealed class RemoteListing(S3Endpoint endpoint, string bucket, bool? isVersioned)
 {
     public const int PageSize = 1000;
 
@@ -248,7 +248,7 @@ internal sealed class RemoteListing(S3Endpoint endpoint, RemoteRetries retries, 
 
         async Task<XElement> SendAsync((string, string?)[] query) =>
             S3Documents.Parse(
-                await retries.RunAsync(
+                await endpoint.Line.RunAsync(
                     () => endpoint.ReadAsync(new S3Call(HttpMethod.Get, bucket, null, query), cancellationToken),
                     cancellationToken
                 )

@@ -26,9 +26,6 @@ internal sealed class S3Endpoint(
     TimeProvider time
 ) : IDisposable
 {
-    /// <summary>The longest time that a request may go without progress.</summary>
-    public static readonly TimeSpan StallTimeout = TimeSpan.FromMinutes(2);
-
     private const long MaxDocumentBytes = 64L << 20;
     private const int ExpectContinueBytes = 1 << 20;
     private const string UnsignedPayload = "UNSIGNED-PAYLOAD";
@@ -74,8 +71,8 @@ internal sealed class S3Endpoint(
             using var timeout = Line.StartStallTimer(cancellationToken);
 
             // Sending a streamed body can take arbitrarily long, so such a request gets no timeout here. The caller detects a stalled
-            // transfer.
-            if (call.Content is not null)
+            // transfer. Drives can take minutes to list a large folder.
+            if (call.Content is not null || IsDrives)
             {
                 timeout.Pause();
             }

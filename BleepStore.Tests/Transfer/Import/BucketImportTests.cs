@@ -260,7 +260,7 @@ public sealed class BucketImportTests(ImportFixture fixture) : IClassFixture<Imp
         await fixture.Source.CreateClient("guest", "guest-secret").PutBucketAsync("guests", Token);
         using var handler = new SocketsHttpHandler();
         using var endpoint = Connect(fixture.Source, "guest", "guest-secret", handler);
-        var bucket = new TargetBucket(endpoint, new RemoteRetries(TimeProvider.System), "guests");
+        var bucket = new TargetBucket(endpoint, "guests");
 
         (
             await Should.ThrowAsync<S3CallException>(async () => await bucket.ListAsync("", 1, Token).AnyAsync(Token))

@@ -267,7 +267,7 @@ public sealed class ImportedStateTests(TestServerFixture fixture) : IClassFixtur
                 .ToString(),
         };
         using var content = new ByteArrayContent([1]);
-        await new TargetBucket(endpoint, new RemoteRetries(TimeProvider.System), _bucket).SendAsync(
+        await new TargetBucket(endpoint, _bucket).SendAsync(
             ImportProtocol.Add,
             new VersionRequest(version),
             content,

@@ -140,10 +140,7 @@ internal sealed class PlainS3Client(S3Endpoint endpoint, string bucket, RemoteTa
     public async IAsyncEnumerable<RemoteVersion> ListAsync(string prefix, int pageSize, Delivery delivery)
     {
         var isVersioned = (await GetFeaturesAsync(delivery)).IsVersioned;
-        var listing = new RemoteListing(endpoint, new RemoteRetries(time), bucket, isVersioned)
-        {
-            ReadsGenerations = true,
-        };
+        var listing = new RemoteListing(endpoint, bucket, isVersioned) { ReadsGenerations = true };
         await foreach (var version in listing.ListAsync(prefix, pageSize, delivery.Token))
         {
             delivery.ExpectProgress();

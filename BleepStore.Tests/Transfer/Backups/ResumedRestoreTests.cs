@@ -1,0 +1,121 @@
+using BleepStore.Storage;
+using BleepStore.Tests.EndToEnd.Tiers;
+
+namespace BleepStore.Tests.Transfer.Backups;
+
+/// <summary>Full restores that continue after an interruption.</summary>
+[Part(Parts.Slow)]
+public sealed class ResumedRestoreTests
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [InlineData(0, "STANDARD")]
+    [InlineData(3, "STANDARD")]
+    [InlineData(3, TieredBucket.Infrequent)]
+    public async Task A_restore_keeps_recorded_blobs_and_replaces_the_others(int disks, string storageClass)
+    {
+        await using var original = await TieredSite.StartAsync();
+        await original.Bucket.PutSamplesAsync("", storageClass);
+        await original.Store.RunSuccessfullyAsync("backup", original.Backups, "--with-root-key");
+        await using var copy = Create(original, disks);
+        var journal = await InterruptAsync(original, copy);
+
+        // A crash loses the end of the journal.
+        var text = await File.ReadAllTextAsync(journal, Token);
+        await File.WriteAllTextAsync(journal, text[..^40], Token);
+        (await copy.FailAsync("restore", original.Backups)).ShouldContain("Continuing the interrupted restore");
+        Directory.Delete(KeyOf(copy));
+        var output = await copy.Store.RunSuccessfullyAsync("restore", original.Backups);
+
+        output.ShouldContain(", 0 B read: no damage found");
+        File.Exists(journal).ShouldBeFalse();
+        await copy.Store.StartAsync();
+        await copy.Bucket.ShouldBeIntactAsync(storageClass);
+        await copy.ShouldPassFsckAsync();
+    }
+
+    [Fact]
+    public async Task A_recorded_blob_that_has_disappeared_is_restored_again()
+    {
+        await using var original = await BackUpAsync();
+        await using var copy = Create(original, disks: 0);
+        await InterruptAsync(original, copy);
+        Directory.Delete(KeyOf(copy));
+        File.Delete(
+            Directory
+                .GetFiles(copy.Store.Objects, "*", SearchOption.AllDirectories)
+                .Single(file => BlobId.TryParse(Path.GetFileName(file), out _))
+        );
+
+        await copy.Store.RunSuccessfullyAsync("restore", original.Backups);
+
+        await copy.Store.RunSuccessfullyAsync("fsck", "--deep");
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(3)]
+    public async Task Another_snapshot_does_not_continue_it(int disks)
+    {
+        await using var original = await BackUpAsync();
+        await using var copy = Create(original, disks);
+        await InterruptAsync(original, copy);
+        Directory.Delete(KeyOf(copy));
+        await original.Store.PutAsync("later", [1]);
+        await original.Store.RunSuccessfullyAsync("backup", original.Backups, "--with-root-key");
+
+        var (_, output) = await copy.Store.RunAsync("restore", original.Backups);
+
+        output.ShouldNotContain("Continuing");
+        output.ShouldContain(disks == 0 ? "no damage found" : "holds an earlier restore of snapshot");
+    }
+
+    [Fact]
+    public async Task The_disk_of_another_restore_is_left_alone()
+    {
+        await using var original = await BackUpAsync();
+        await using var copy = Create(original, disks: 3);
+        await using var finished = Create(original, disks: 3);
+        await InterruptAsync(original, copy);
+        await finished.Store.RunSuccessfullyAsync("restore", original.Backups);
+        Directory.Delete(copy.Join("disk0"), recursive: true);
+        Directory.Move(finished.Join("disk0"), copy.Join("disk0"));
+
+        (await copy.FailAsync("restore", original.Backups)).ShouldContain("holds an earlier restore of snapshot");
+    }
+
+    private static async Task<TieredSite> BackUpAsync()
+    {
+        var site = await TieredSite.StartAsync();
+        await site.Store.PutAsync("k", SeededBytes.Create(300_000, seed: 1));
+        await site.Store.RunSuccessfullyAsync("backup", site.Backups, "--with-root-key");
+        return site;
+    }
+
+    private static TieredSite Create(TieredSite original, int disks)
+    {
+        var site = new TieredSite(hasTier: true, original);
+        site.Use(
+            Enumerable
+                .Range(0, disks)
+                .ToDictionary(
+                    disk => $"storage.disks.{disk}",
+                    disk => Directory.CreateDirectory(site.Join($"disk{disk}")).FullName
+                )
+        );
+        return site;
+    }
+
+    private static string KeyOf(TieredSite site) => Path.Join(site.Store.Home, "root.key");
+
+    // The restore writes the root key after the data, and fails if a directory is in the way.
+    private static async Task<string> InterruptAsync(TieredSite original, TieredSite copy)
+    {
+        Directory.CreateDirectory(KeyOf(copy));
+        var output = await copy.FailAsync("restore", original.Backups);
+        var journal = copy.Store.Database + ".restore-progress";
+        File.Exists(journal).ShouldBeTrue(output);
+        return journal;
+    }
+}

@@ -1,0 +1,116 @@
+using Amazon.S3.Model;
+using BleepStore.Api.CommandLine;
+using BleepStore.Tests.Support.Servers;
+using BleepStore.Tests.Transfer.Import;
+using BleepStore.Tests.Transfer.Replication;
+
+namespace BleepStore.Tests.Transfer.Network;
+
+/// <summary>The contract for a backup of a running server.</summary>
+public sealed class BackupTransferTests : TransferContract
+{
+    protected override async Task<Func<Task>> PrepareAsync(TestServer far, Uri line, byte[] data)
+    {
+        var near = Own(new NearStore(far));
+        await near.StartWithAsync(data);
+        return async () =>
+        {
+            await near.RunAsync(line, "backup", NearStore.Target, "--with-root-key");
+            await near.RunAsync(far.Endpoint, "backup", "verify", NearStore.Target);
+            ((await far.Client.ListMultipartUploadsAsync(FarBucket, Token)).MultipartUploads ?? []).ShouldBeEmpty();
+        };
+    }
+}
+
+/// <summary>The contract for a full restore.</summary>
+public sealed class RestoreTransferTests : TransferContract
+{
+    protected override bool IsDownload => true;
+
+    protected override async Task<Func<Task>> PrepareAsync(TestServer far, Uri line, byte[] data)
+    {
+        await using var original = new NearStore(far);
+        await original.StartWithAsync(data);
+
+        // This object shares a pack with the end of the large one.
+        await original.Store.PutAsync("small", data[..10_000]);
+        await original.RunAsync(far.Endpoint, "backup", NearStore.Target, "--with-root-key");
+        var near = Own(new NearStore(far));
+        return async () =>
+        {
+            await near.RunAsync(line, "restore", NearStore.Target);
+            await near.Store.StartAsync();
+            await near.Store.ShouldHaveAsync("k", data);
+        };
+    }
+}
+
+/// <summary>The contract for an import.</summary>
+public sealed class ImportTransferTests : TransferContract
+{
+    protected override bool IsDownload => true;
+
+    protected override async Task<Func<Task>> PrepareAsync(TestServer far, Uri line, byte[] data)
+    {
+        var request = new PutObjectRequest
+        {
+            BucketName = FarBucket,
+            Key = "k",
+            InputStream = new MemoryStream(data),
+        };
+        await far.Client.PutObjectAsync(request, Token);
+        var near = Own(await TestServer.StartAsync());
+        var environment = ImportFixture.CreateEnvironment(far.AccessKey, far.SecretKey, near);
+        return async () =>
+        {
+            await ImportFixture.RunAsync(0, environment, line, near.Endpoint, "s3://far");
+            await ImportFixture.RunAsync(0, environment, far.Endpoint, near.Endpoint, "s3://far", "--verify");
+        };
+    }
+}
+
+/// <summary>The contract for replication.</summary>
+public sealed class ReplicationTransferTests : TransferContract
+{
+    protected override async Task<Func<Task>> PrepareAsync(TestServer far, Uri line, byte[] data)
+    {
+        await far.Client.PutBucketAsync(
+            new PutBucketRequest { BucketName = "copy", ObjectLockEnabledForBucket = true },
+            Token
+        );
+        var near = Own(await ReplicationSource.StartAsync(_ => { }));
+        var environment = ImportFixture.CreateEnvironment(far.AccessKey, far.SecretKey, near.Server);
+        string[] add =
+        [
+            "replication",
+            "target",
+            "add",
+            "site",
+            line.ToString(),
+            "--url",
+            near.Server.AdminEndpoint!.ToString(),
+        ];
+        (await CommandLineApp.RunAsync(add, environment, TextWriter.Null, TextWriter.Null)).ShouldBe(0);
+        await near.PutRulesAsync(
+            ReplicationSource
+                .Rule()
+                .Replace("arn:aws:s3:::", "arn:bleepstore:replication::site:", StringComparison.Ordinal)
+        );
+        return async () =>
+        {
+            var request = new PutObjectRequest
+            {
+                BucketName = ReplicationSource.Bucket,
+                Key = "k",
+                InputStream = new MemoryStream(data),
+            };
+            var original = await near.Server.Client.PutObjectAsync(request, Token);
+            await TestTimeout.UntilAsync(async () => await near.HeaderAsync("k") == "COMPLETED");
+            using var copy = await far.Client.GetObjectAsync("copy", "k", Token);
+            var copied = new byte[copy.ContentLength];
+            await copy.ResponseStream.ReadExactlyAsync(copied, Token);
+            copied.AsSpan().SequenceEqual(data).ShouldBeTrue();
+            copy.ETag.ShouldBe(original.ETag);
+        };
+    }
+}
