@@ -23,6 +23,7 @@ internal static class CommandExamples
         "config check --config /etc/bleepstore/bleepstore.yaml",
         "config apply store.yaml --dry-run",
         "config export --secrets-dir secrets --write-secrets",
+        "config schema",
         "fsck --online",
         "fsck /srv/bleepstore --repair",
         "scrub --online --rate 50MiB",

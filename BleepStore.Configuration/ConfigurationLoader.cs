@@ -177,7 +177,7 @@ internal static class ConfigurationLoader
         };
     }
 
-    private static BleepStoreOptions Read(SettingReader settings, IReadOnlyDictionary<string, string> environment)
+    internal static BleepStoreOptions Read(SettingReader settings, IReadOnlyDictionary<string, string> environment)
     {
         var folder = new DataDirectory(settings, environment);
         var cluster = ClusterOptions.Read(settings, folder);

@@ -34,6 +34,7 @@ internal sealed class ConfigCommand(CommandBuilder cli)
             check,
             new ConfigApplyCommand(cli).Create(),
             new ConfigExportCommand(cli).Create(),
+            new ConfigSchemaCommand(cli).Create(),
         };
     }
 

@@ -39,6 +39,8 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     /// <summary>False for settings that a client has sent, which must not make the server read its own files.</summary>
     public bool AllowsFiles { get; init; } = true;
 
+    public ISettingObserver? Observer { get; init; }
+
     /// <summary>The effective value of every key read so far.</summary>
     public ImmutableArray<EffectiveSetting> Effective => [.. _effective];
 
@@ -68,6 +70,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     public T Read<T>(string key, T fallback, SettingType<T> type, bool isSecret = false, bool allowsFile = false)
     {
         _known.Add(Pattern(key));
+        Observer?.OnValue(key, type);
         var text =
             key == _assumedTrue ? "true"
             : isSecret || allowsFile ? FindValueOrFile(key, content => type.Parse(content, out _))
@@ -184,6 +187,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     {
         _known.Add(Pattern(key));
         _known.Add(Pattern(key) + ".*");
+        Observer?.OnValue(key + ".0", type);
         var texts = configuration[PathOf(key)] is { } joined
             ? Split(joined)
             : _tree
@@ -318,7 +322,11 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
         value.Equals(configuration[PathOf(key)], StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Returns whether any key is set below the given one.</summary>
-    public bool IsSection(string key) => _tree.ChildrenOf(PathOf(key)).Count > 0;
+    public bool IsSection(string key)
+    {
+        Observer?.OnSection(key);
+        return _tree.ChildrenOf(PathOf(key)).Count > 0;
+    }
 
     /// <summary>Records a startup warning for each key that is set at or below the given one. A list counts as one key.</summary>
     /// <param name="text">The rest of the sentence that begins with the key.</param>

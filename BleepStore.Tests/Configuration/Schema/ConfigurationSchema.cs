@@ -1,0 +1,128 @@
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using BleepStore.Configuration.Declarations;
+using BleepStore.Configuration.Reading;
+using BleepStore.Tests.Support.Repository;
+
+namespace BleepStore.Tests.Configuration.Schema;
+
+/// <summary>Generates the JSON Schema of the configuration from the settings that the loader reads. The descriptions come from the manual.</summary>
+internal sealed partial class ConfigurationSchema
+{
+    private readonly SettingSurvey _survey = new();
+
+    private readonly ILookup<string, string[]> _rows = File.ReadLines(
+            RepositoryFiles.Absolute("docs/reference/configuration.md")
+        )
+        .Select(line => line.Split('|', StringSplitOptions.TrimEntries))
+        .Where(cells => cells.Length == 5)
+        .ToLookup(cells => cells[1].Trim('`').Replace("[]", ".*", StringComparison.Ordinal));
+
+    public JsonObject Generate()
+    {
+        var root = DescribeSection("");
+        root.Insert(0, "$schema", "http://json-schema.org/draft-07/schema#");
+        root.Insert(1, "title", "BleepStore configuration");
+        root["patternProperties"] = new JsonObject { ["^x-"] = new JsonObject() };
+        root["definitions"] = JsonNode.Parse(ValueSchemas.Definitions);
+
+        // The loader accepts this section without reading it.
+        root["properties"]!["metadata"]!["properties"]!["raft"] = new JsonObject { ["description"] = "Ignored." };
+        return root;
+    }
+
+    private string[] ListChildren(string prefix) =>
+        [
+            .. _survey
+                .Keys.GetViewBetween(prefix, prefix + char.MaxValue)
+                .Select(key => key[prefix.Length..].Split('.')[0])
+                .Distinct(),
+        ];
+
+    private JsonObject DescribeSection(string prefix) =>
+        new()
+        {
+            ["type"] = new JsonArray("object", "null"),
+            ["additionalProperties"] = false,
+            ["properties"] = new JsonObject(
+                ListChildren(prefix).Select(name => KeyValuePair.Create(name, (JsonNode?)Describe(prefix + name)))
+            ),
+        };
+
+    private JsonObject Describe(string key)
+    {
+        JsonObject[] forms = [.. ListForms(key).DistinctBy(form => form.ToJsonString())];
+
+        // Draft 7 ignores a description next to a reference.
+        var schema =
+            forms is [var only] && !only.ContainsKey("$ref")
+                ? only
+                : new JsonObject { ["anyOf"] = new JsonArray([.. forms]) };
+        if (FindDescription(key) is { } description)
+        {
+            schema.Insert(0, "description", description);
+        }
+
+        return schema;
+    }
+
+    private List<JsonObject> ListForms(string key)
+    {
+        if (DeclaredKeys.IsDocument(SettingReader.PathOf(key)))
+        {
+            return [ValueSchemas.Refer("document")];
+        }
+
+        List<JsonObject> forms = ListChildren(key + ".") switch
+        {
+            [] => [],
+            ["*"] => [new() { ["type"] = new JsonArray("array", "null"), ["items"] = Describe(key + ".*") }],
+            ["NAME"] => [new() { ["type"] = new JsonArray("object", "null") }],
+            _ => [DescribeSection(key + ".")],
+        };
+        if (_survey.Values.TryGetValue(key, out var values))
+        {
+            forms.AddRange(values.Values.SelectMany(each => each).Select(form => form.DeepClone().AsObject()));
+        }
+        else if (forms.Count == 0 || (_survey.Keys.Contains(key) && !key.EndsWith('*')))
+        {
+            forms.Add(ValueSchemas.Refer("text"));
+        }
+
+        // One policy can stand in place of a list.
+        if (key.Split('.') is ["auth", .., "policies" or "inline_policies"])
+        {
+            forms.AddRange(ListForms(key + ".*"));
+        }
+
+        return forms;
+    }
+
+    private string? FindDescription(string key)
+    {
+        if (_rows[key].FirstOrDefault() is [_, _, var fallback, var text, _])
+        {
+            var sentence = Link().Replace(text, "${text}").TrimEnd('.') + ".";
+            return (fallback.Length == 0 ? sentence : $"{sentence} Default: {fallback}").Replace(
+                "`",
+                "",
+                StringComparison.Ordinal
+            );
+        }
+
+        if (DeclaredKeys.IsDocument(SettingReader.PathOf(key)))
+        {
+            return "A document in YAML or JSON, or the path of its file.";
+        }
+
+        if (_survey.Values.TryGetValue(key, out var values) && !ListChildren(key + ".").Except(["*"]).Any())
+        {
+            return $"Must be {string.Join(", or ", values.Keys)}.";
+        }
+
+        return key.EndsWith("_file", StringComparison.Ordinal) ? $"File that holds {key.Split('.')[^1][..^5]}." : null;
+    }
+
+    [GeneratedRegex(@"\[(?<text>[^\]]+)\]\([^)]+\)", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]
+    private static partial Regex Link();
+}

@@ -1,0 +1,81 @@
+using System.Text.Json.Nodes;
+using BleepStore.Configuration;
+using BleepStore.Configuration.Reading;
+using BleepStore.Configuration.Sections;
+using BleepStore.Configuration.Sources;
+using BleepStore.Events;
+using Microsoft.Extensions.Configuration;
+
+namespace BleepStore.Tests.Configuration.Schema;
+
+/// <summary>Finds every setting by loading configurations. Each list and optional section that the loader asks for is present in the next one.</summary>
+internal sealed class SettingSurvey : ISettingObserver
+{
+    private readonly HashSet<string> _sections = [];
+
+    public SettingSurvey()
+    {
+        Explore(("cluster:enabled", "true"));
+        Explore(("cluster:enabled", "true"), ("metadata:engine", "postgres"));
+        foreach (var engine in Enum.GetNames<MetadataEngine>())
+        {
+            Explore(("metadata:engine", engine));
+        }
+
+        foreach (var backend in Enum.GetNames<StorageBackend>())
+        {
+            Explore(("storage:backend", backend), ("storage:tiers:0:backend", backend));
+        }
+
+        foreach (var sink in EventSinks.All)
+        {
+            Explore(("queue:enabled", "true"), ("queue:backend", sink.Name), ("queue:targets:0:type", sink.Name));
+        }
+    }
+
+    /// <summary>The keys, as in <see cref="SettingReader.Known"/>.</summary>
+    public SortedSet<string> Keys { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The schemas of each key's value, by the text that describes it. A key can have several, such as one for each kind of sink.</summary>
+    public Dictionary<string, Dictionary<string, JsonObject[]>> Values { get; } = [];
+
+    public void OnValue<T>(string key, SettingType<T> type)
+    {
+        var pattern = SettingReader.Pattern(key);
+        var allowed = type.Allowed.Replace(" (bucket survey)", "", StringComparison.Ordinal);
+        Values.TryAdd(pattern, []);
+        if (!Values[pattern].ContainsKey(allowed))
+        {
+            Values[pattern].Add(allowed, [.. ValueSchemas.List(type with { Allowed = allowed })]);
+        }
+    }
+
+    public void OnSection(string key) => _sections.Add(key);
+
+    private void Explore(params (string Path, string Value)[] choices)
+    {
+        for (var before = -1; before < _sections.Count; )
+        {
+            before = _sections.Count;
+            var values = _sections
+                .Select(section => (Path: SettingReader.PathOf(section) + ":0", Value: "survey"))
+                .Concat([("server:buckets:0:name", "survey"), .. choices])
+                .ToDictionary(each => each.Item1, each => new SourcedValue(each.Item2, "survey"));
+            var configuration = new ConfigurationBuilder().Add(new FixedSource(values)).Build();
+            var settings = new SettingReader(configuration) { Observer = this, AllowsFiles = false };
+            try
+            {
+                _ = ConfigurationLoader.Read(settings, new Dictionary<string, string>());
+            }
+            catch (ConfigurationException)
+            {
+                // The values are invalid, but the loader reads every key before it reports them.
+            }
+
+            Keys.UnionWith(settings.Known);
+            _sections.UnionWith(
+                settings.Known.Where(key => key.EndsWith('*')).Select(key => key[..^2].Replace('*', '0'))
+            );
+        }
+    }
+}
