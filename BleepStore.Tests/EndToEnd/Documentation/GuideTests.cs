@@ -40,12 +40,23 @@ public sealed class GuideTests
         await File.WriteAllBytesAsync(directory.Join("Documents", "report"), data, Token);
 
         // The page's YAML blocks configure the applications, not the server.
-        await RunAsync(directory, ["use/recipes.md"], configuration: "");
+        const string OnlyMediaIsPublic = """
+            for key in cache/a backups/a; do aws s3api put-object --bucket mastodon --key $key; done
+            [[ $(curl -s -o /dev/null -w '%{http_code}' "$ENDPOINT/mastodon/cache/a") == 200 ]]
+            [[ $(curl -s -o /dev/null -w '%{http_code}' "$ENDPOINT/mastodon/backups/a") == 403 ]]
+            """;
+
+        await RunAsync(directory, ["use/recipes.md"], configuration: "", OnlyMediaIsPublic);
 
         (await File.ReadAllBytesAsync(directory.Join("restored", "Documents", "report"), Token)).ShouldBe(data);
     }
 
-    private static async Task RunAsync(TemporaryDirectory directory, string[] pages, string configuration)
+    private static async Task RunAsync(
+        TemporaryDirectory directory,
+        string[] pages,
+        string configuration,
+        string check = ""
+    )
     {
         TestRequirement.Program("aws", "Debian's awscli");
         await File.WriteAllTextAsync(directory.Join("server.yaml"), configuration, Token);
@@ -70,7 +81,7 @@ public sealed class GuideTests
         )
         {
             WorkingDirectory = directory.Path,
-            StandardInput = """bleepstore() { "$SERVER" "$@" --url "$ADMIN"; }""" + "\n" + script,
+            StandardInput = """bleepstore() { "$SERVER" "$@" --url "$ADMIN"; }""" + "\n" + script + "\n" + check,
             Environment = new Dictionary<string, string>(StringComparer.Ordinal)
             {
                 ["PATH"] = "/usr/bin:/bin",
