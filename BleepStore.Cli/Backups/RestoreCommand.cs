@@ -15,6 +15,7 @@ using BleepStore.Storage;
 using BleepStore.Storage.Tiers;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Backups.Salvage;
+using BleepStore.Transfer.Backups.Targets;
 using BleepStore.Transfer.Moves;
 
 namespace BleepStore.Cli.Backups;
@@ -42,7 +43,8 @@ internal static class RestoreCommand
         var options = ConfigurationLoader.Load(arguments.File, environment, arguments.Flags);
         await FileOwners.RequireForCommandAsync(options, signals.Stop);
         await using var target = arguments.OpenTarget(errors);
-        var repository = new BackupRepository(target);
+        await using var spool = target is S3Target ? new MetadataSpool(target) : null;
+        var repository = new BackupRepository(spool ?? target);
         var findings = new List<Finding>();
         var survey = await SurveyAsync(repository, choices, findings.Add, errors, signals.Stop);
         var manifest = survey.Manifest;

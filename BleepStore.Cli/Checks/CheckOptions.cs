@@ -1,6 +1,5 @@
 using System.CommandLine;
 using BleepStore.Configuration;
-using BleepStore.Configuration.Values;
 using BleepStore.Maintenance.Integrity;
 
 namespace BleepStore.Cli.Checks;
@@ -72,15 +71,8 @@ internal sealed class CheckOptions
     /// <exception cref="ConfigurationException">The rate is not a valid size, or an option needs <c>--deep</c>.</exception>
     public CheckPlan Read(string command, ParseResult parsed)
     {
-        var rate = 0L;
         var text = parsed.GetValue(_rate);
-        if (text is not null && !ByteSizes.TryParse(text, out rate))
-        {
-            throw new ConfigurationException(
-                $"--rate = {text}: must be a number of bytes per second, such as 52428800, 50MiB or 100MB."
-            );
-        }
-
+        var rate = RateOption.Parse(text);
         var isDeep = command == CheckPlan.ScrubName || parsed.GetValue(_deep);
         if (!isDeep && (text is not null || parsed.GetValue(_checksums)))
         {

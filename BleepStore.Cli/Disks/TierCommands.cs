@@ -4,7 +4,6 @@ using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
 using BleepStore.Cli.Declarations;
 using BleepStore.Common;
-using BleepStore.Configuration;
 using BleepStore.Configuration.Values;
 using BleepStore.Maintenance.Tiering;
 using BleepStore.Provisioning.Startup;
@@ -140,14 +139,7 @@ internal sealed class TierCommands(CommandBuilder cli)
 
     private RecallRequest ReadRequest(ParseResult parsed)
     {
-        var rate = 0L;
-        if (parsed.GetValue(_rate) is { } text && !ByteSizes.TryParse(text, out rate))
-        {
-            throw new ConfigurationException(
-                $"--rate = {text}: must be a number of bytes per second, such as 52428800, 50MiB or 100MB."
-            );
-        }
-
+        var rate = RateOption.Parse(parsed.GetValue(_rate));
         var location = parsed.GetValue(_location);
         var parts = (
             location?.StartsWith("s3://", StringComparison.Ordinal) == true ? location["s3://".Length..] : location

@@ -66,6 +66,11 @@ public sealed partial class OutsideEffectTests : IAsyncDisposable
             ["Cli/", "Transfer/Import/"],
             Reason: "An operator names the server for each run, and an import only reads its source."
         ),
+        new(
+            "Connection pools",
+            ["Common/TransferHandler.cs", "Common/BufferingHandler.cs"],
+            Reason: "They carry the requests of the other effects."
+        ),
         new("Local sockets", ["Configuration/"], Reason: "They send nothing."),
     ];
 
@@ -258,7 +263,7 @@ public sealed partial class OutsideEffectTests : IAsyncDisposable
     }
 
     [GeneratedRegex(
-        @"new (HttpClient|TcpClient|Socket|Amazon\w+Client|BlobContainerClient|ProducerBuilder|ConnectionFactory|NatsConnection)\b"
+        @"new (HttpClient|TransferHandler|TcpClient|Socket|Amazon\w+Client|BlobContainerClient|ProducerBuilder|ConnectionFactory|NatsConnection)\b"
             + @"|ConnectionMultiplexer\.Connect|GrpcChannel\.For|NpgsqlDataSourceBuilder",
         RegexOptions.ExplicitCapture,
         matchTimeoutMilliseconds: 10_000

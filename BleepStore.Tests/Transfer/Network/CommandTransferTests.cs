@@ -27,6 +27,25 @@ public sealed class RestoreTransferTests : TransferContract
 {
     protected override bool IsDownload => true;
 
+    [Fact]
+    [Part(Parts.Slow)]
+    public async Task Objects_in_the_metadata_are_downloaded_once()
+    {
+        await using var far = await TestServer.StartAsync(options => options.Set("server.buckets.0", FarBucket));
+        await using var line = new UnreliableLine(far.Endpoint);
+        await using var original = new NearStore(far);
+        await using var near = new NearStore(far);
+        await original.Store.StartAsync();
+        await Task.WhenAll(
+            Enumerable.Range(0, 50).Select(seed => original.Store.PutAsync($"k{seed}", SeededBytes.Create(4000, seed)))
+        );
+        await original.RunAsync(far.Endpoint, "backup", NearStore.Target, "--with-root-key");
+
+        await near.RunAsync(line.Url, "restore", NearStore.Target);
+
+        line.Down.ShouldBeInRange(200_000, 240_000);
+    }
+
     protected override async Task<Func<Task>> PrepareAsync(TestServer far, Uri line, byte[] data)
     {
         await using var original = new NearStore(far);

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Common;
+using BleepStore.Storage.CloudCredentials;
 using BleepStore.Transfer.Remote;
 
 namespace BleepStore.Transfer.Backups.Targets;
@@ -185,7 +186,7 @@ internal sealed class S3Target : IBackupTarget
             throw isFull ? BackupTargetException.Full(message, e) : new BackupTargetException(message, e);
         }
         catch (Exception e)
-            when (e is not BackupTargetException
+            when (e is not (BackupTargetException or CloudCredentialsException)
                 && (e is TimeoutException || RemoteFailures.IsFailure(e, CancellationToken.None))
             )
         {
