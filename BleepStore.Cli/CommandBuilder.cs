@@ -33,6 +33,9 @@ internal sealed class CommandBuilder(
     /// <summary>True if the command runs in a terminal.</summary>
     public bool IsInteractive => readAnswer is not null;
 
+    /// <summary>True if the output goes to a terminal, even if the input does not come from one.</summary>
+    public bool PrintsToTerminal { get; init; }
+
     /// <summary>Creates a command that takes only the given arguments and options.</summary>
     public Command Create(
         string name,

@@ -72,6 +72,7 @@ internal static class FindingCauses
                 .GroupBy(finding => finding.CausedBy ?? finding.Code, StringComparer.Ordinal)
                 .OrderBy(group => group.Min(FindingList.RankOf))
                 .ThenBy(group => IsOnlyWaiting(group.Key))
+                .ThenByDescending(group => group.Any(IsUrgent))
                 .SelectMany(group => group.OrderBy(finding => finding.CausedBy is not null)),
         ];
 
@@ -86,6 +87,11 @@ internal static class FindingCauses
     // What the operator can fix comes before what ends by itself.
     private static bool IsOnlyWaiting(string code) =>
         code == RedundancyReduced.Code || code == RedundancyUnverified.Code || code == NodeNotReady.Code;
+
+    private static bool IsUrgent(StatusFinding finding) =>
+        finding.BlocksRestart
+        || finding.Code == RequestsFailing.Code
+        || Array.Exists(FullDisks, kind => kind.Code == finding.Code);
 
     /// <summary>States that any of some kinds explains any of some others.</summary>
     /// <param name="Subject">If set, the subject that the effect must have.</param>

@@ -62,6 +62,7 @@ internal static class CommandLineApp
         var cli = new CommandBuilder(environment, safeOutput, safeErrors, readAnswer)
         {
             Time = time ?? TimeProvider.System,
+            PrintsToTerminal = readAnswer is not null || (output == Console.Out && !Console.IsOutputRedirected),
         };
         var root = BuildRoot(cli);
         var parsed = root.Parse(ServerCommand.Normalize(arguments));

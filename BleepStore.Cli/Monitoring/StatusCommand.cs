@@ -181,13 +181,10 @@ internal sealed class StatusCommand(CommandBuilder cli)
         return waits || view.Health == OverviewView.Healthy ? ExitCodes.Success : ExitCodes.Failure;
     }
 
-    private string Format(OverviewView view, Uri server, bool isVerbose)
-    {
-        var isTerminal = cli.IsInteractive || (cli.Output == Console.Out && !Console.IsOutputRedirected);
-        return isTerminal && !isVerbose
+    private string Format(OverviewView view, Uri server, bool isVerbose) =>
+        cli.PrintsToTerminal && !isVerbose
             ? StatusSummary.Format(view, cli.Time.GetUtcNow())
             : StatusScreen.Format(view, server, isVerbose);
-    }
 
     private async Task<Response> QueryOnceAsync(ParseResult parsed, CancellationToken cancellationToken)
     {

@@ -10,7 +10,7 @@ internal static class ExceptionErrors
     public static S3Error Map(Exception exception)
     {
         var error = Select(exception);
-        return error.Status >= 500 ? error with { Exception = exception } : error;
+        return error.Status >= 500 && exception is not S3Exception ? error with { Exception = exception } : error;
     }
 
     private static S3Error Select(Exception exception) =>

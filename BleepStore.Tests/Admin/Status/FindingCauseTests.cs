@@ -17,6 +17,7 @@ public sealed class FindingCauseTests
     [InlineData("restart_would_fail:a blobs_unreadable disk_offline", "disk_offline restart_would_fail")]
     [InlineData("redundancy_reduced repair_blocked disk_full", "disk_full")]
     [InlineData("redundancy_reduced disk_full", "disk_full redundancy_reduced")]
+    [InlineData("backup_failed:a storage_full", "storage_full backup_failed")]
     [InlineData("node_unreachable:b disk_offline:c", "node_unreachable disk_offline")]
     [InlineData("quorum_lost metadata_unavailable:a node_unreachable:b", "metadata_unavailable node_unreachable")]
     [InlineData("requests_failing:a:space storage_full", "storage_full")]
