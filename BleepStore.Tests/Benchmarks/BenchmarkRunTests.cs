@@ -128,6 +128,15 @@ public sealed class BenchmarkRunTests
 
     [Fact]
     [Part(Parts.LongClusters)]
+    public async Task The_test_server_benchmark_prints_the_cost_of_a_further_store()
+    {
+        var result = await ToolProcess.RunSuccessfullyAsync(Command("test-server", "--stores", "3"), Token);
+
+        result.StandardOutput.ShouldMatch(@"Each of the next 3 \| [1-9]\d*\.\d ms .* 50 ms");
+    }
+
+    [Fact]
+    [Part(Parts.LongClusters)]
     public async Task The_rebuild_benchmark_rebuilds_real_shards_in_both_stores()
     {
         var result = await ToolProcess.RunAsync(

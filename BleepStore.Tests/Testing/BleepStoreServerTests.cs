@@ -92,6 +92,53 @@ public sealed class BleepStoreServerTests
         );
     }
 
+    [Theory]
+    [InlineData("server.buckets", "films,music", "films,music,photos")]
+    [InlineData("server.buckets.0", "films", "films,photos")]
+    [InlineData("Server:Buckets:0:Name", "films", "films,photos")]
+    [InlineData("server.buckets.0.name", "photos", "photos")]
+    public async Task Buckets_and_settings_combine(string key, string value, string expected)
+    {
+        await using var s3 = await ServerShortcuts.StartAsync((key, value));
+
+        var listed = await s3.Client.ListBucketsAsync(Cancelled);
+
+        listed.Buckets.Select(bucket => bucket.BucketName).ShouldBe(expected.Split(','));
+    }
+
+    [Fact]
+    public async Task The_client_uses_the_credentials_and_region_of_the_settings()
+    {
+        using var directory = new TemporaryDirectory();
+        await File.WriteAllTextAsync(directory.Join("secret"), "secret-from-a-file", Cancelled);
+        await using var s3 = await ServerShortcuts.StartAsync(
+            ("auth.access_key", "tester"),
+            ("auth.secret_key_file", directory.Join("secret")),
+            ("server.region", "eu-west-2")
+        );
+
+        await s3.PutAsync("a");
+
+        s3.GetConnectionString().ShouldEndWith(";AccessKey=tester;SecretKey=secret-from-a-file;Region=eu-west-2");
+    }
+
+    [Fact]
+    public async Task Seeding_uploads_a_tree_without_using_faults_or_recording_requests()
+    {
+        using var directory = new TemporaryDirectory();
+        Directory.CreateDirectory(directory.Join("my cats"));
+        await File.WriteAllTextAsync(directory.Join("my cats", "ü+1.txt"), "meow", Cancelled);
+        await using var s3 = await ServerShortcuts.StartAsync();
+        s3.Inject(S3Fault.AccessDenied, "PutObject");
+
+        await s3.SeedAsync("photos", directory.Path, Cancelled);
+
+        s3.Requests.ShouldBeEmpty();
+        (await ReadAsync(s3.Client, "photos", "my cats/ü+1.txt")).ShouldBe("meow");
+        await Should.ThrowAsync<IOException>(() => s3.SeedAsync("absent", directory.Path, Cancelled));
+        await Should.ThrowAsync<IOException>(() => s3.SeedAsync("photos", directory.Join("absent"), Cancelled));
+    }
+
     [Fact]
     public async Task The_error_for_an_invalid_setting_names_its_property()
     {

@@ -45,6 +45,7 @@ public sealed class ReleasedFileTests(ReleaseBuild release)
             "ServiceDefaults",
             "Storage",
             "Testing",
+            "TestServer",
         ];
         files
             .Where(name => name.EndsWith(".nupkg", StringComparison.Ordinal))

@@ -124,6 +124,7 @@ public sealed class ToolTests
                 "BleepStore.ServiceDefaults",
                 "BleepStore.Storage",
                 "BleepStore.Testing",
+                "BleepStore.TestServer",
             ]);
         packable
             .Where(project => !project.Properties["Description"].Any() || !project.Properties["PackageTags"].Any())

@@ -18,7 +18,10 @@ public sealed class ApiBaselineTests
                 RepositoryFiles
                     .Find(".cs", name!)
                     .SelectMany(File.ReadLines)
-                    .Any(line => line.StartsWith("public ", StringComparison.Ordinal))
+                    .Any(line =>
+                        line.StartsWith("public ", StringComparison.Ordinal)
+                        || line.Contains("TypeForwardedTo", StringComparison.Ordinal)
+                    )
             );
 
         RepositoryFiles

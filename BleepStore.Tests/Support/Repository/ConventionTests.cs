@@ -49,10 +49,13 @@ public sealed class ConventionTests
     [InlineData("BleepStore.Provisioning", "BleepStore.Configuration")]
     [InlineData("BleepStore.Admin", "BleepStore.Provisioning")]
     [InlineData("BleepStore.Cli", "BleepStore.Admin")]
+    [InlineData("BleepStore.TestHost", "BleepStore.Api")]
+    [InlineData("BleepStore.TestServer", "BleepStore.Api", "BleepStore.TestHost")]
     [InlineData("BleepStore.Aspire.Client")]
     [InlineData("BleepStore.Aspire.Hosting")]
     [InlineData(
         "BleepStore.Benchmarks",
+        "BleepStore.TestServer",
         "BleepStore.Api",
         "BleepStore.Metadata",
         "BleepStore.Storage",
@@ -68,28 +71,16 @@ public sealed class ConventionTests
         references.Except(allowed).ShouldBeEmpty($"{project} must not know them");
     }
 
-    /// <summary>The server package is a tool, so it provides no transitive dependencies.</summary>
+    /// <summary>Existing projects may compile against the libraries that the package brings.</summary>
     [Fact]
-    public void The_testing_package_references_every_dependency_of_the_server()
+    public void The_testing_package_references_every_public_library_of_the_server()
     {
-        string[] kinds = ["ProjectReference", "PackageReference"];
-        string[] ReferencesOf(string project) =>
-            [
-                .. XDocument
-                    .Load(RepositoryFiles.Absolute($"{project}/{project}.csproj"))
-                    .Descendants()
-                    .Where(element => kinds.Contains(element.Name.LocalName))
-                    .Select(reference => reference.Attribute("Include")!.Value),
-            ];
-        ServerLibraries
-            .Append("BleepStore.Api")
-            .SelectMany(ReferencesOf)
-            .Except(ReferencesOf("BleepStore.Testing"))
-            .ShouldBeEmpty();
-        var project = File.ReadAllText(RepositoryFiles.Absolute("BleepStore.Testing/BleepStore.Testing.csproj"));
-        ServerLibraries.ShouldAllBe(library =>
-            project.Contains($"$(OutputPath){library}.dll", StringComparison.Ordinal)
-        );
+        string[] libraries = ["Metadata", "Storage", "Cluster", "Events", "ServiceDefaults", "TestServer"];
+        XDocument
+            .Load(RepositoryFiles.Absolute("BleepStore.Testing/BleepStore.Testing.csproj"))
+            .Descendants("ProjectReference")
+            .Select(reference => Path.GetFileNameWithoutExtension(reference.Attribute("Include")!.Value))
+            .ShouldBe(libraries.Select(name => "BleepStore." + name), ignoreOrder: true);
     }
 
     [Fact]

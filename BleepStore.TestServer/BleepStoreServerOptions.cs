@@ -1,5 +1,4 @@
 using System.Globalization;
-using BleepStore.Configuration.Sources;
 using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Testing;
@@ -7,6 +6,8 @@ namespace BleepStore.Testing;
 /// <summary>Options for a test server. The defaults create an empty in-memory server.</summary>
 public sealed record BleepStoreServerOptions
 {
+    private const string FileSuffix = "_file";
+
     /// <summary>The root access key.</summary>
     public string AccessKey { get; init; } = "bleepstore";
 
@@ -16,11 +17,17 @@ public sealed record BleepStoreServerOptions
     /// <summary>The region used to sign requests.</summary>
     public string Region { get; init; } = "us-east-1";
 
-    /// <summary>The buckets to create at startup.</summary>
+    /// <summary>The buckets to create at startup, in addition to those in <see cref="Settings"/>.</summary>
     public IReadOnlyList<string> Buckets { get; init; } = [];
 
     /// <summary>The directory for persistent data, or null to store everything in memory.</summary>
     public string? DataDirectory { get; init; }
+
+    /// <summary>Whether to serve HTTPS with a generated <see cref="BleepStoreServer.Certificate"/>.</summary>
+    public bool Https { get; init; }
+
+    /// <summary>How many of the latest requests, and of the latest events, the server keeps.</summary>
+    public int HistoryLimit { get; init; } = 10_000;
 
     /// <summary>Additional configuration keys, such as <c>lifecycle.day</c>. These override the other properties.</summary>
     public IReadOnlyDictionary<string, string> Settings { get; init; } = new Dictionary<string, string>();
@@ -31,9 +38,9 @@ public sealed record BleepStoreServerOptions
     /// <summary>
     /// Builds the server configuration. Each value records the property that it came from, so that error messages can name the property.
     /// </summary>
-    internal IReadOnlyDictionary<string, SourcedValue> ToSettings()
+    internal Dictionary<string, (string Value, string Origin)> ToSettings()
     {
-        var settings = new Dictionary<string, SourcedValue>(StringComparer.OrdinalIgnoreCase);
+        var settings = new Dictionary<string, (string Value, string Origin)>(StringComparer.OrdinalIgnoreCase);
         Set("server.host", "127.0.0.1", "default");
         Set("server.port", "0", "default");
         Set("server.admin_port", "off", "default");
@@ -41,15 +48,6 @@ public sealed record BleepStoreServerOptions
         Set("server.region", Region, nameof(Region));
         Set("auth.access_key", AccessKey, nameof(AccessKey));
         Set("auth.secret_key", SecretKey, nameof(SecretKey));
-        for (var index = 0; index < Buckets.Count; index++)
-        {
-            Set(
-                string.Create(CultureInfo.InvariantCulture, $"server.buckets.{index}"),
-                Buckets[index],
-                nameof(Buckets)
-            );
-        }
-
         if (DataDirectory is null)
         {
             Set("metadata.engine", "memory", "default");
@@ -61,13 +59,41 @@ public sealed record BleepStoreServerOptions
             Set("storage.min_free", "0", "default");
         }
 
+        // A secret's file overrides the property. The server would reject both together.
+        foreach (var key in Settings.Keys.Where(key => key.EndsWith(FileSuffix, StringComparison.OrdinalIgnoreCase)))
+        {
+            settings.Remove(key.Replace('.', ':')[..^FileSuffix.Length]);
+        }
+
         foreach (var (key, value) in Settings)
         {
             Set(key, value, nameof(Settings));
         }
 
+        AddBuckets(settings);
         return settings;
 
-        void Set(string key, string value, string origin) => settings[key.Replace('.', ':')] = new(value, origin);
+        void Set(string key, string value, string origin) => settings[key.Replace('.', ':')] = (value, origin);
+    }
+
+    // Settings can list buckets too, as numbered entries or as one value, which would hide all entries.
+    private void AddBuckets(Dictionary<string, (string Value, string Origin)> settings)
+    {
+        const string List = "server:buckets";
+        var entries = Buckets.Select(name => (name, nameof(Buckets))).ToList();
+        if (settings.Remove(List, out var joined))
+        {
+            entries.Add(joined);
+        }
+
+        var used = settings.Keys.Select(key => string.Join(':', key.Split(':').Take(3))).ToHashSet(settings.Comparer);
+        var free = Enumerable
+            .Range(0, int.MaxValue)
+            .Select(index => string.Create(CultureInfo.InvariantCulture, $"{List}:{index}"))
+            .Where(key => !used.Contains(key));
+        foreach (var (entry, key) in entries.Zip(free))
+        {
+            settings[key] = entry;
+        }
     }
 }
