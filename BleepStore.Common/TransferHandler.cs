@@ -46,6 +46,11 @@ internal sealed class TransferHandler(TimeProvider time, Action<SocketsHttpHandl
 
             return response;
         }
+        catch (SocketException e)
+        {
+            // A connection that is reset as soon as it opens can fail outside the code that translates errors.
+            throw new HttpRequestException(e.Message, e);
+        }
         finally
         {
             pool.Release();

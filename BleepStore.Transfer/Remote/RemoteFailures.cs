@@ -20,6 +20,7 @@ internal static class RemoteFailures
             is S3CallException
                 or HttpRequestException
                 or IOException
+                or SocketException
                 or OperationCanceledException
                 or InvalidDataException
                 or SourceException

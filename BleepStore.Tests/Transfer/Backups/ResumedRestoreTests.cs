@@ -18,7 +18,7 @@ public sealed class ResumedRestoreTests
         await using var original = await TieredSite.StartAsync();
         await original.Bucket.PutSamplesAsync("", storageClass);
         await original.Store.RunSuccessfullyAsync("backup", original.Backups, "--with-root-key");
-        await using var copy = Create(original, disks);
+        await using var copy = Create(original, disks, hasTier: storageClass != "STANDARD");
         var journal = await InterruptAsync(original, copy);
 
         // A crash loses the end of the journal.
@@ -93,9 +93,9 @@ public sealed class ResumedRestoreTests
         return site;
     }
 
-    private static TieredSite Create(TieredSite original, int disks)
+    private static TieredSite Create(TieredSite original, int disks, bool hasTier = false)
     {
-        var site = new TieredSite(hasTier: true, original);
+        var site = new TieredSite(hasTier, original);
         site.Use(
             Enumerable
                 .Range(0, disks)
