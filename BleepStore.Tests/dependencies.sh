@@ -77,8 +77,10 @@ conda_packages=(vault=2.0.1)
 )
 [[ -n $opentofu ]] && conda_packages+=(opentofu=1.11.5 terraform-provider-aws=6.46.0)
 [[ $needs == release ]] && conda_packages+=(docker-compose=2.40.1 seaweedfs=4.18 s5cmd=2.3.0 mkdocs-material=9.7.6)
+[[ $needs == release ]] && conda_packages+=(minio-server=2023.08.23.10.07.06)
 conda_root=$PWD/BleepStore.Tests/bin/tools
 for package in "${conda_packages[@]}"; do
+    [[ $package == minio-server=2023.* ]] && export BLEEPSTORE_TEST_MINIO_2023=$conda_root/${package/=/-}/bin/minio && continue
     # moto and MkDocs bring their own Python and OpenSSL, which must not hide the system's.
     if [[ $package == moto=* || $package == mkdocs-material=* ]]; then PATH=$PATH:$conda_root/${package/=/-}/bin; else PATH=$conda_root/${package/=/-}/bin:$PATH; fi
     [[ $package == terraform-provider-aws=* ]] && export BLEEPSTORE_TEST_TOFU_PLUGINS=${BLEEPSTORE_TEST_TOFU_PLUGINS:-$conda_root/${package/=/-}/plugins}

@@ -65,7 +65,7 @@ internal sealed class Drive(string root, Action<string> warn)
 
         throw new InvalidDataException(
             Find($"{directory}/{LegacyMetadata}") is null
-                ? "The directory has an object's parts, but the object's xl.meta is missing."
+                ? "The directory belongs to an object, but the object's xl.meta is missing."
                 : "The object has the unsupported format xl.json."
         );
     }
@@ -78,6 +78,8 @@ internal sealed class Drive(string root, Action<string> warn)
             return false;
         }
 
+        var isSystem = directory.StartsWith(SystemBucket, StringComparison.Ordinal);
+        var isEmpty = true;
         var hasMetadata = false;
         var hasParts = false;
         var entries = new FileSystemEnumerable<(string, bool)>(
@@ -87,6 +89,7 @@ internal sealed class Drive(string root, Action<string> warn)
         );
         foreach (var (name, isDirectory) in entries)
         {
+            isEmpty = false;
             if (isDirectory)
             {
                 subdirectories?.Add(name);
@@ -99,13 +102,17 @@ internal sealed class Drive(string root, Action<string> warn)
             {
                 hasParts = true;
             }
-            else if (name != "xl.meta.bkp" && !Interlocked.Exchange(ref _hasForeignFile, true))
+            else if (!isSystem && name != "xl.meta.bkp" && !Interlocked.Exchange(ref _hasForeignFile, true))
             {
                 warn($"Files that are not MinIO objects are ignored, such as {Path.Join(found.FullName, name)}.");
             }
         }
 
-        return hasMetadata || (hasParts && Find(Path.Join(Path.GetDirectoryName(directory), XlMeta.FileName)) is null);
+        // An empty directory is all that remains of a small file. In a bucket, it can also be a folder whose objects were deleted.
+        var isLostFile = isSystem && isEmpty && Path.GetExtension(directory) is ".json" or ".bin";
+        return hasMetadata
+            || isLostFile
+            || (hasParts && Find(Path.Join(Path.GetDirectoryName(directory), XlMeta.FileName)) is null);
     }
 
     /// <summary>Describes a failure to read a path. The drive's first one is also a warning, because other drives may make up for it.</summary>

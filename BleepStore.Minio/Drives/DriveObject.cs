@@ -114,6 +114,11 @@ internal sealed class DriveObject
             return "Its data is in a remote tier. Import it from the running MinIO.";
         }
 
+        if (_metadata.Internal.GetValueOrDefault("purgestatus") is { Length: > 0 })
+        {
+            return "It was deleted, and MinIO keeps it only until the deletion is replicated.";
+        }
+
         if (_metadata.Internal.GetValueOrDefault("compression") is not (null or "klauspost/compress/s2") and var name)
         {
             return $"It is compressed with the unsupported algorithm {name}.";

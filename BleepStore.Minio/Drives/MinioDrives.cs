@@ -62,7 +62,8 @@ internal sealed class MinioDrives
 
     /// <summary>Directories whose names cannot be buckets, such as <c>lost+found</c>, do not count.</summary>
     public bool HasBucket(string name) =>
-        name is [not '.', _, _, ..]
+        name.Length >= 3
+        && char.IsAsciiLetterOrDigit(name[0])
         && name.All(character => char.IsAsciiLetterOrDigit(character) || character is '.' or '-' or '_' or ':')
         && _layout.Sets.Any(set => set.MayHave(name));
 

@@ -8,14 +8,18 @@ using BleepStore.Storage.Local;
 namespace BleepStore.Provisioning.Store;
 
 /// <summary>
-/// Detects a directory that holds MinIO's data, whether or not MinIO compatibility mode is on. BleepStore cannot read that data, so a new
+/// Detects a directory that holds MinIO's data, whether or not MinIO compatibility mode is on. BleepStore cannot serve that data, so a new
 /// store in that directory would be empty and all objects would appear to be lost.
 /// </summary>
 internal static class MinioDataDirectory
 {
     private const string Advice =
-        "Keep MinIO running on that directory, start BleepStore on an empty one, and copy the data with bleepstore import. "
-        + "Use MinIO's MINIO_ROOT_USER and MINIO_ROOT_PASSWORD as the source credentials (see docs/move-in/minio.md).";
+        "Stop MinIO, and start BleepStore on an empty directory. In a container, mount MinIO's volume at /old and a new one in its place. "
+        + "Then copy the data, where /old stands for all of MinIO's drives (see docs/move-in/minio.md):\n"
+        + "  bleepstore import --all --from /old --dry-run\n"
+        + "  bleepstore import --all --from /old\n"
+        + "  bleepstore import iam --from /old\n"
+        + "  bleepstore import --all --from /old --verify";
 
     /// <summary>Returns the configured directory that holds MinIO's data, or null if there is none.</summary>
     public static string? Find(BleepStoreOptions options)
@@ -64,7 +68,7 @@ internal static class MinioDataDirectory
         {
             throw new CommandException(
                 ExitCodes.StoreUnavailable,
-                $"{directory} holds MinIO's data (.minio.sys), which BleepStore cannot read. Nothing was changed. {Advice}"
+                $"{directory} holds MinIO's data (.minio.sys), which BleepStore cannot serve in place. Nothing was changed. {Advice}"
             );
         }
 

@@ -1,12 +1,12 @@
 using System.Text;
 using BleepStore.S3.Rules.Policies.Minio;
+using BleepStore.Tests.Minio.Drives;
 using BleepStore.Tests.Storage.Gateways;
 using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Minio;
 
-/// <summary>Imports the IAM export of a real MinIO server, then sends the same requests with every key to both servers.</summary>
-[Part(Parts.Clients)]
+/// <summary>Imports the identities of a real MinIO server, then sends the same requests with every key to both servers.</summary>
 public sealed class IamImportComparisonTests
 {
     private const string Tags = "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>";
@@ -37,13 +37,51 @@ public sealed class IamImportComparisonTests
     };
 
     [Fact]
-    public async Task Imported_keys_have_the_same_permissions_as_on_minio()
+    [Part(Parts.Clients)]
+    public Task Imported_keys_have_the_same_permissions_as_on_minio() => CompareAsync(2025, async (_, mc, server) =>
+        {
+            await mc.RunAsync("admin cluster iam export s --output export.zip");
+
+            var (exitCode, output, errors) = await TestIamArchive.ImportAsync(
+                server,
+                Path.Join(mc.Directory, "export.zip"),
+                "--root-user",
+                MinioServer.AccessKey
+            );
+
+            (exitCode, errors).ShouldBe((0, ""));
+            output.ShouldContain(
+                "translated policy objects-only: Statement 1: Set Resource to [arn:aws:s3:::data] for bucket actions"
+            );
+        });
+
+    [Theory]
+    [Part(Parts.Integrations)]
+    [InlineData(2023)]
+    [InlineData(2025)]
+    public Task Keys_from_the_drives_have_the_same_permissions_as_on_minio(int release) =>
+        CompareAsync(release, async (minio, _, server) =>
+        {
+            await minio.StopAsync();
+            await SampleDrives.RunAsync(
+                0,
+                server,
+                MinioServer.StaticKey,
+                "iam",
+                "--root-user",
+                MinioServer.AccessKey,
+                "--from",
+                minio.Volumes[0]
+            );
+        });
+
+    private static async Task CompareAsync(int release, Func<MinioServer, McProgram, TestServer, Task> import)
     {
-        await using var minio = await MinioServer.StartAsync();
+        await using var minio = await MinioServer.StartAsync(new Dictionary<string, string>(), release, ["data"]);
         using var sdk = minio.Connect();
         var source = new Uri(sdk.Config.ServiceURL);
         using var mc = await McProgram.FindAsync(source, MinioServer.AccessKey, MinioServer.SecretKey);
-        var archive = CreateArchive();
+        var archive = CreateArchive(release);
         await mc.RunAsync("admin cluster iam import s " + await archive.WriteAsync(mc.Directory));
         await mc.RunAsync("admin user disable s disabled");
         await mc.RunAsync("admin group disable s paused");
@@ -52,20 +90,6 @@ public sealed class IamImportComparisonTests
             FormattableString.Invariant(
                 $"admin user svcacct edit s ann-inherits --expiry {TimeProvider.System.GetUtcNow().AddDays(9):yyyy-MM-dd}"
             )
-        );
-        await mc.RunAsync("admin cluster iam export s --output export.zip");
-        await using var server = await TestServer.StartAsync();
-
-        var (exitCode, output, errors) = await TestIamArchive.ImportAsync(
-            server,
-            Path.Join(mc.Directory, "export.zip"),
-            "--root-user",
-            MinioServer.AccessKey
-        );
-
-        (exitCode, errors).ShouldBe((0, ""));
-        output.ShouldContain(
-            "translated policy objects-only: Statement 1: Set Resource to [arn:aws:s3:::data] for bucket actions"
         );
         var bucketPolicy = TestIamArchive.Document(
             "{'Effect':'Allow','Principal':'*','Action':['s3:GetObject','s3:GetBucketLocation'],'Resource':['~app-logs','~app-logs/*'],'Condition':{'StringEquals':{'aws:Referer':['']}}},"
@@ -83,6 +107,8 @@ public sealed class IamImportComparisonTests
             bucketPolicy,
             accessKeys
         );
+        await using var server = await TestServer.StartAsync();
+        await import(minio, mc, server);
         var translated = MinioPolicyTranslator.TranslateBucketPolicy(bucketPolicy, "app-logs").Document;
         var actual = await ProbeAsync(
             server.Endpoint,
@@ -101,7 +127,7 @@ public sealed class IamImportComparisonTests
         string.Join('\n', expected.Except(actual, StringComparer.Ordinal)).ShouldBeEmpty("allowed only by MinIO");
     }
 
-    private static TestIamArchive CreateArchive()
+    private static TestIamArchive CreateArchive(int release)
     {
         var archive = new TestIamArchive()
             .Policy(
@@ -127,7 +153,9 @@ public sealed class IamImportComparisonTests
             .ServiceAccount("of-member", "member", AllowAll)
             .ServiceAccount("of-root", MinioServer.AccessKey)
             .ServiceAccount("root-limited", MinioServer.AccessKey, Policies["objects-only"]);
-        foreach (var (name, statements) in Policies)
+
+        // MinIO 2023 does not support NotResource.
+        foreach (var (name, statements) in Policies.Where(policy => release > 2023 || policy.Key != "not-resource"))
         {
             archive.Policy(name, statements).User(name, name);
         }

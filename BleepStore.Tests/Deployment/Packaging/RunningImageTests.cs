@@ -1,4 +1,5 @@
 using BleepStore.S3.Wire.Protocol;
+using BleepStore.Tests.Minio.Drives;
 using BleepStore.Tests.Support.Processes;
 using BleepStore.Tests.Support.Repository;
 
@@ -28,6 +29,14 @@ public sealed class RunningImageTests(ReleaseBuild release, PodmanHost host) : I
         touch stopping
         wait $upload || { cat upload.log && exit 1; }
         wait $!
+        """;
+
+    // Runs MinIO on the directory $0 for the duration of one request.
+    private const string CurlWithMinio = """
+        export MINIO_ROOT_USER=admin MINIO_ROOT_PASSWORD=change-this-secret MINIO_BROWSER=off MINIO_UPDATE=off
+        minio server "$0" --address 127.0.0.1:9000 > minio.log 2>&1 &
+        trap 'kill $!; wait' EXIT
+        "$@" --retry-connrefused
         """;
 
     // Too large to be stored in the metadata or in a pack file.
@@ -97,12 +106,7 @@ public sealed class RunningImageTests(ReleaseBuild release, PodmanHost host) : I
     public async Task The_MinIO_image_runs_the_documented_Compose_file_and_serves_mc()
     {
         TestRequirement.Program("mc", "conda-forge's minio-client");
-        var page = await File.ReadAllTextAsync(RepositoryFiles.Absolute("docs/move-in/minio.md"), Token);
-        await File.WriteAllTextAsync(
-            Path.Join(host.Directory, "minio.yaml"),
-            page.Split("## Compose")[1].Split("```yaml")[1].Split("```")[0],
-            Token
-        );
+        await File.WriteAllTextAsync(Path.Join(host.Directory, "minio.yaml"), ComposeGuide.Yaml, Token);
         string[] compose = ["docker-compose", "--file", "minio.yaml", "--project-name", "moved"];
         await UpAsync(compose, "moved-minio-1");
         await host.RunAsync([.. compose, "exec", "minio", "curl", "-f", "http://localhost:9000/minio/health/live"]);
@@ -118,6 +122,30 @@ public sealed class RunningImageTests(ReleaseBuild release, PodmanHost host) : I
         await UpAsync(compose, "moved-minio-1");
 
         (await host.RunAsync("mc", "cat", "moved/photos/a")).ShouldBe(Content);
+    }
+
+    [Fact]
+    public async Task The_documented_Compose_steps_import_a_volume_on_which_MinIO_still_starts()
+    {
+        const string credentials = "admin:change-this-secret";
+        TestRequirement.Program("minio", "conda-forge's minio-server");
+        await File.WriteAllTextAsync(Path.Join(host.Directory, "minio.yaml"), ComposeGuide.Yaml, Token);
+        string[] compose = ["docker-compose", "--file", "minio.yaml", "--project-name", "moved"];
+        await host.RunAsync([.. compose, "create", "--pull", "never"]);
+        var volume = await host.RunAsync("podman", "volume", "inspect", "--format", "{{.Mountpoint}}", "moved_data");
+        await WithMinioAsync([.. Curl(credentials, Published + "/photos"), "--request", "PUT"]);
+        await WithMinioAsync([.. Curl(credentials, Published + "/photos/a"), "--upload-file", "content"]);
+
+        ComposeGuide.Steps[0].ShouldBe(["up", "--wait", "minio"]);
+        await UpAsync(compose, "moved-minio-1");
+        foreach (var step in ComposeGuide.Steps[1..])
+            await host.RunAsync([.. compose, .. step]);
+
+        await ShouldReadAsync(credentials, Published + "/photos/a");
+        await host.RunAsync([.. compose, "down"]);
+        (await WithMinioAsync(Curl(credentials, Published + "/photos/a"))).ShouldBe(Content);
+
+        Task<string> WithMinioAsync(string[] curl) => host.RunAsync(["bash", "-ec", CurlWithMinio, volume, .. curl]);
     }
 
     [Fact]

@@ -6,7 +6,7 @@ using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Storage.Gateways;
 
-/// <summary>A real MinIO server with one drive, an unversioned bucket and a versioned bucket.</summary>
+/// <summary>A real MinIO server with an unversioned bucket and a versioned bucket, by default on one drive.</summary>
 internal sealed class MinioServer : IAsyncDisposable
 {
     public const string Bucket = "blobs";
@@ -16,24 +16,22 @@ internal sealed class MinioServer : IAsyncDisposable
     public const string AccessKey = "test-user";
     public const string SecretKey = "test-secret";
 
+    public static readonly string StaticKey = $"{KmsKey}:{Convert.ToBase64String(new byte[32])}";
+
+    private const int CurrentRelease = 2025;
+
     private readonly string _directory;
     private readonly int _port = TestPorts.Allocate();
     private readonly ToolCommand _command;
-    private DaemonProcess _process;
+    private DaemonProcess? _process;
 
-    private MinioServer(IReadOnlyDictionary<string, string> variables, string parent)
+    private MinioServer(IReadOnlyDictionary<string, string> variables, string parent, string[] pools)
     {
         _directory = Directory
             .CreateDirectory(Path.Join(parent, "bleepstore-minio-" + Path.GetRandomFileName()))
             .FullName;
-        _command = new ToolCommand(
-            "minio",
-            "server",
-            Path.Join(_directory, "data"),
-            "--address",
-            $"127.0.0.1:{_port}",
-            "--quiet"
-        )
+        Volumes = [.. pools.Select(pool => Path.Join(_directory, pool))];
+        _command = new ToolCommand("minio", ["server", .. Volumes, "--address", $"127.0.0.1:{_port}", "--quiet"])
         {
             Environment = new Dictionary<string, string>(variables)
             {
@@ -42,27 +40,44 @@ internal sealed class MinioServer : IAsyncDisposable
                 ["MINIO_ROOT_PASSWORD"] = SecretKey,
                 ["MINIO_BROWSER"] = "off",
                 ["MINIO_UPDATE"] = "off",
-                ["MINIO_KMS_SECRET_KEY"] = $"{KmsKey}:{Convert.ToBase64String(new byte[32])}",
+                ["MINIO_KMS_SECRET_KEY"] = StaticKey,
+                // Allows several drives on the system's disk.
+                ["MINIO_CI_CD"] = pools is ["data"] ? "" : "1",
             },
         };
-        _process = new DaemonProcess(_command);
     }
 
     public Uri Endpoint => new($"http://127.0.0.1:{_port}");
 
+    /// <summary>The drives of each pool, in MinIO's notation.</summary>
+    public string[] Volumes { get; }
+
     public static Task<MinioServer> StartAsync() => StartAsync(new Dictionary<string, string>());
 
     public static Task<MinioServer> StartAsync(IReadOnlyDictionary<string, string> variables) =>
-        StartAsync(variables, Path.GetTempPath());
+        StartAsync(variables, CurrentRelease, ["data"]);
+
+    public static Task<MinioServer> StartAsync(
+        IReadOnlyDictionary<string, string> variables,
+        int release,
+        string[] pools
+    ) => StartAsync(variables, Path.GetTempPath(), release, pools);
 
     /// <summary>Starts a server for many small requests. Its data is in memory if the system has a RAM disk.</summary>
     public static Task<MinioServer> StartInMemoryAsync() =>
         StartAsync(
             new Dictionary<string, string> { ["MINIO_SCANNER_SPEED"] = "slowest", ["GOGC"] = "400" },
-            Directory.Exists("/dev/shm") ? "/dev/shm" : Path.GetTempPath()
+            Directory.Exists("/dev/shm") ? "/dev/shm" : Path.GetTempPath(),
+            CurrentRelease,
+            ["data"]
         );
 
-    private static async Task<MinioServer> StartAsync(IReadOnlyDictionary<string, string> variables, string parent)
+    private static async Task<MinioServer> StartAsync(
+        IReadOnlyDictionary<string, string> variables,
+        string parent,
+        int release,
+        string[] pools
+    )
     {
         if (
             !(Environment.GetEnvironmentVariable("PATH") ?? "")
@@ -73,9 +88,9 @@ internal sealed class MinioServer : IAsyncDisposable
             TestRequirement.Missing("minio was not found on PATH. Run ./test.sh --full to install it.");
         }
 
-        var server = new MinioServer(variables, parent);
+        var server = new MinioServer(variables, parent, pools);
         using var client = server.Connect();
-        await server._process.WaitUntilAsync(() => IsReadyAsync(client), CancellationToken.None);
+        await server.RestartAsync(release);
         await client.PutBucketAsync(Bucket, CancellationToken.None);
         await client.PutBucketAsync(VersionedBucket, CancellationToken.None);
         await SetVersioningAsync(client, VersionedBucket, VersionStatus.Enabled);
@@ -107,19 +122,35 @@ internal sealed class MinioServer : IAsyncDisposable
             }
         );
 
-    public void Kill() => _process.Send(ProcessSignal.Kill);
+    public void Kill() => _process!.Send(ProcessSignal.Kill);
 
-    public async Task RestartAsync()
+    public async Task StopAsync()
     {
-        await _process.DisposeAsync();
-        _process = new DaemonProcess(_command);
+        if (_process is not null)
+            await _process.DisposeAsync();
+        _process = null;
+    }
+
+    public Task RestartAsync() => RestartAsync(CurrentRelease);
+
+    public async Task RestartAsync(int release)
+    {
+        var program =
+            release == CurrentRelease
+                ? "minio"
+                : Environment.GetEnvironmentVariable($"BLEEPSTORE_TEST_MINIO_{release}");
+        if (release != CurrentRelease && !File.Exists(program))
+            TestRequirement.Missing($"MinIO {release} was not found. Run ./test.sh --release to install it.");
+
+        await StopAsync();
+        _process = new DaemonProcess(_command with { FileName = program! });
         using var client = Connect();
         await _process.WaitUntilAsync(() => IsReadyAsync(client), CancellationToken.None);
     }
 
     public async ValueTask DisposeAsync()
     {
-        await _process.DisposeAsync();
+        await StopAsync();
         Directory.Delete(_directory, recursive: true);
     }
 

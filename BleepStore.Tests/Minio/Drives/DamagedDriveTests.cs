@@ -1,0 +1,145 @@
+using BleepStore.Minio.Drives;
+
+namespace BleepStore.Tests.Minio.Drives;
+
+/// <summary>Missing, outdated, corrupt and unsupported MinIO drives.</summary>
+public sealed class DamagedDriveTests
+{
+    private const string Tagged = "files/headers";
+
+    /// <summary>A drive is current (.), missing (m), has other tags (t), lacks the object (x), or has corrupt metadata (c) or data (d).</summary>
+    [Fact]
+    public void The_drives_vote_on_each_version()
+    {
+        using var sample = new SampleDrives("2025-plain");
+        var files = Enumerable
+            .Range(1, 4)
+            .Select(drive => sample.PathOf(drive, Tagged + "/xl.meta"))
+            .ToDictionary(path => path, File.ReadAllBytes);
+
+        foreach (var states in "mm.. m.m. m..m .mm. .m.m ..mm t... tm.. x... xm.. cc.. dd.. ..dd c.d.".Split(' '))
+        {
+            var drives = Arrange(states);
+            sample.ShouldRead(drives, Tagged);
+            SampleDrives.OpenObject(drives, Tagged).Tags.ShouldBe("a%20b=c%2Bd&e=", states);
+        }
+
+        foreach (var states in ".xxx .xxm cxxx xxmm".Split(' '))
+        {
+            Arrange(states).List("files", "headers").ShouldBeEmpty(states);
+        }
+
+        foreach (var states in "tt.. xx.. t.mm x.mm ccc. cccc ccxx cxmm ddd. dmm.".Split(' '))
+        {
+            var drives = Arrange(states);
+            drives.List("files", "headers").ShouldHaveSingleItem(states);
+            Should.Throw<InvalidDataException>(() => sample.ShouldRead(drives, Tagged), states);
+        }
+
+        MinioDrives Arrange(string states)
+        {
+            foreach (var (index, (path, bytes)) in files.Index())
+            {
+                File.WriteAllBytes(path, bytes);
+                if (states[index] == 't')
+                    sample.Edit(index + 1, Tagged, "a%20b", "stale");
+                else if (states[index] == 'x')
+                    File.Delete(path);
+                else if (states[index] is 'c' or 'd')
+                    sample.Flip(index + 1, Tagged, states[index] == 'c' ? 40 : ^1);
+            }
+
+            return sample.Open([.. sample.Paths.Where((_, index) => states[index] != 'm').Reverse()]);
+        }
+    }
+
+    [Theory]
+    [InlineData("XL2 \u0001\0\u0003", "XL2 \u0001\0\u0004", "format 1.4")]
+    [InlineData("\u0003\u0003\u0001", "\u0003\u0004\u0001", "revision 3/4")]
+    [InlineData("inline-data", "compression", "unsupported algorithm")]
+    [InlineData("inline-data", "purgestatus", "was deleted")]
+    [InlineData("S3-Sealed-Key", "C3-Sealed-Key", "SSE-C")]
+    public void An_unsupported_version_is_rejected_by_name(string text, string replacement, string reason)
+    {
+        using var sample = new SampleDrives("2025-encrypted");
+        sample.Edit(1, "more/s3/crc", text, replacement);
+
+        Should
+            .Throw<InvalidDataException>(() => sample.ShouldRead(sample.Open(), "more/s3/crc"))
+            .Message.ShouldContain(reason);
+    }
+
+    [Fact]
+    public void The_remains_of_objects_are_listed_as_problems()
+    {
+        using var sample = new SampleDrives("2025-encrypted");
+        File.Delete(sample.PathOf(1, "more/s3/full/xl.meta"));
+        File.Move(sample.PathOf(1, "more/s3/crc/xl.meta"), sample.PathOf(1, "more/s3/crc/xl.json"));
+        File.WriteAllText(sample.PathOf(1, "more/copied.txt"), "text");
+
+        var problems = sample.Open().List("more", "s3/").Select(entry => entry.Versions.Single().Problem!).ToList();
+
+        problems.Count.ShouldBe(2);
+        problems[0].ShouldContain("xl.json");
+        problems[1].ShouldContain("xl.meta is missing");
+        sample.Warnings[0].ShouldContain("copied.txt");
+    }
+
+    [Fact]
+    public void A_lost_IAM_file_is_not_taken_for_a_deleted_one()
+    {
+        using var sample = new SampleDrives("2025-encrypted");
+        Read().ShouldContain("team");
+        sample.Warnings.ShouldBeEmpty();
+
+        File.Delete(sample.PathOf(1, ".minio.sys/config/iam/policydb/groups/team.json/xl.meta"));
+
+        Should.Throw<InvalidDataException>(() => Read()).Message.ShouldContain("team.json");
+
+        string Read() => DriveIdentities.Read(sample.Open(), TestContext.Current.CancellationToken);
+    }
+
+    [Fact]
+    public void A_write_during_the_import_is_detected()
+    {
+        using var sample = new SampleDrives("2025-encrypted");
+        var drives = sample.Open();
+        var data = SampleDrives.OpenObject(drives, "more/s3/crc");
+        drives.FindChange().ShouldBeNull();
+
+        File.SetLastWriteTimeUtc(sample.PathOf(1, "more/s3/crc/xl.meta"), DateTime.UnixEpoch);
+        Directory.CreateDirectory(sample.PathOf(1, ".minio.sys/tmp/upload"));
+
+        Should.Throw<InvalidDataException>(() => SampleDrives.Read(data)).Message.ShouldContain("changed");
+        drives.FindChange().ShouldNotBeNull();
+    }
+
+    [Fact]
+    public void Drives_that_are_not_one_whole_deployment_are_rejected()
+    {
+        using var sample = new SampleDrives("2023-pools");
+        using var other = new SampleDrives("2025-decommissioning");
+
+        Reject(sample.Paths[..4]).ShouldContain("d{5...8}");
+        Reject(sample.Paths[4..]).ShouldContain("d{1...4}");
+        Reject(sample.Paths[..5]).ShouldContain("missing 3 of its 4 drives");
+        Reject([.. sample.Paths, other.PathOf(1)]).ShouldContain("different MinIO deployments");
+        Reject(other.Paths).ShouldContain("decommissioning");
+        Reject(sample.Root).ShouldContain("rclone copy");
+        Reject("d{1...999}/{1...999}").ShouldContain("up to 4096 drives");
+
+        File.Copy(sample.PathOf(1, DriveLayout.FormatPath), sample.PathOf(2, DriveLayout.FormatPath), overwrite: true);
+        Reject(sample.Paths).ShouldContain("the same drive");
+        File.WriteAllText(sample.PathOf(2, DriveLayout.FormatPath), """{"format":"fs"}""");
+        Reject(sample.PathOf(2)).ShouldContain("FS mode");
+
+        string Reject(params string[] paths) => Should.Throw<InvalidDataException>(() => sample.Open(paths)).Message;
+    }
+
+    [Theory]
+    [InlineData("../other/key")]
+    [InlineData("a//b")]
+    [InlineData("a/./b")]
+    public void A_key_that_only_the_target_can_have_names_no_directory(string key) =>
+        KeyWalk.FindDirectory("files", key).ShouldBeNull();
+}
