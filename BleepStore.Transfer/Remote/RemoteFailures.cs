@@ -70,6 +70,9 @@ internal static class RemoteFailures
         (int)status switch
         {
             408 or 429 or 502 or 503 or 504 => TransferFault.Unavailable,
+
+            // Cloudflare reports an unreachable origin or tunnel with these.
+            (>= 520 and <= 524) or 530 => TransferFault.Unavailable,
             500 => TransferFault.Failed,
             _ when code is "RequestTimeout" or "IncompleteBody" or "InternalError" => TransferFault.Failed,
             _ => TransferFault.Permanent,

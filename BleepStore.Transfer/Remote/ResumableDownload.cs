@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 using BleepStore.Common;
 using BleepStore.Storage;
 
@@ -36,13 +37,22 @@ internal sealed class ResumableDownload(
         // Without Content-Range, the place of a part in its object is unknown, so the whole part is requested again.
         var query = Array.FindAll(call.Query, parameter => parameter is not ("partNumber", not null));
         var canSeek = range is not null || query.Length == call.Query.Length;
-        return new ResumableDownload(endpoint.Line, await ReadAsync(response, cancellationToken), ReopenAsync);
+        var opened = await ReadAsync(response, cancellationToken);
+        return new ResumableDownload(endpoint.Line, opened, ReopenAsync);
 
         async Task<DownloadBody> ReopenAsync(long position, CancellationToken token)
         {
             var rest = string.Create(CultureInfo.InvariantCulture, $"bytes={from + position}-{range?.To}");
             var next = canSeek ? call with { Query = query, Headers = [("range", rest)] } : call;
-            return await ReadAsync(await endpoint.SendAsync(next, token), token);
+            try
+            {
+                return await ReadAsync(await endpoint.SendAsync(next, token), token);
+            }
+            catch (S3CallException e) when (e.Status == HttpStatusCode.RequestedRangeNotSatisfiable)
+            {
+                // A chunked response can break after its last byte. The caller checks the size.
+                return opened with { Content = Null, Start = position };
+            }
         }
 
         async Task<DownloadBody> ReadAsync(HttpResponseMessage message, CancellationToken token)
@@ -76,7 +86,9 @@ internal sealed class ResumableDownload(
             catch (Exception e) when (!cancellationToken.IsCancellationRequested)
             {
                 Disconnect();
-                if (!await _retry.WaitAsync(RemoteFailures.Classify(e), e, cancellationToken))
+
+                // Without a version, nothing would show that the rest belongs to the same object.
+                if (_version is null || !await _retry.WaitAsync(RemoteFailures.Classify(e), e, cancellationToken))
                 {
                     throw;
                 }

@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using System.Net;
 using Amazon.S3.Model;
 using BleepStore.Api.CommandLine;
 using BleepStore.Tests.Transfer.Import;
@@ -45,6 +46,18 @@ public sealed class DownloadTests(ImportFixture fixture) : IClassFixture<ImportF
         {
             await Should.ThrowAsync<InvalidDataException>(reading);
         }
+    }
+
+    [Theory]
+    [InlineData(503, true)]
+    [InlineData(522, true)]
+    [InlineData(500, false)]
+    [InlineData(403, false)]
+    public void Errors_of_proxies_are_outages(int status, bool isOutage)
+    {
+        var fault = RemoteFailures.Classify(new S3CallException("The source", (HttpStatusCode)status, "", ""));
+
+        (fault == TransferFault.Unavailable).ShouldBe(isOutage);
     }
 
     [Fact]
