@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
+using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Repair;
@@ -65,6 +66,12 @@ internal sealed class ClusterDisks(
 
     /// <summary>The handler from <see cref="AcceptSearches"/>, or null.</summary>
     public Func<IReadOnlyList<DiskId>, CancellationToken, Task>? RunSearch { get; private set; }
+
+    /// <summary>The argument of <see cref="ReportClientsTo"/>, or null.</summary>
+    public ClientTraffic? Clients { get; private set; }
+
+    public bool IsCongested =>
+        _links.Any(static link => link.Pace.IsSlow || link.Disks.Any(static disk => disk.IsCongested));
 
     public TimeProvider Time => time;
 
@@ -159,6 +166,8 @@ internal sealed class ClusterDisks(
         };
 
     public void PublishWrites(Func<WriteReport> report) => _reportWrites = report;
+
+    public void ReportClientsTo(ClientTraffic clients) => Clients = clients;
 
     public bool IsReachable(string node) =>
         node == self.Id || _links.Any(link => link.Peer.Id == node && link.IsOnline);

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using BleepStore.Cluster.Peers;
@@ -69,7 +70,7 @@ internal sealed class DiskEndpoints(ClusterDisks disks)
         }
     }
 
-    private static async Task HandleShardAsync(HttpContext context, IDisk disk, BlobId id)
+    private async Task HandleShardAsync(HttpContext context, IDisk disk, BlobId id)
     {
         var request = context.Request;
         var cancellationToken = context.RequestAborted;
@@ -77,16 +78,10 @@ internal sealed class DiskEndpoints(ClusterDisks disks)
         {
             // Reading the body throws if the body ends before its declared length or before its last chunk. A partly received shard is
             // therefore never stored.
-            SetResult(
-                context,
-                await disk.WriteAsync(
-                    id,
-                    request.Body,
-                    request.ContentLength,
-                    isRepair: request.QueryString.Value == "?repair",
-                    cancellationToken
-                )
-            );
+            var isRepair = request.QueryString.Value == "?repair";
+            await using var body = new ReceivedShard(request.Body, isRepair ? null : disks.Clients);
+            SetResult(context, await disk.WriteAsync(id, body, request.ContentLength, isRepair, cancellationToken));
+            SetDiskTime(context, body.DiskTime);
             return;
         }
 
@@ -117,6 +112,7 @@ internal sealed class DiskEndpoints(ClusterDisks disks)
     {
         var response = context.Response;
         var cancellationToken = context.RequestAborted;
+        var started = Stopwatch.GetTimestamp();
         await using var content = await disk.OpenAsync(shard, offset, length, cancellationToken);
         if (content is null)
         {
@@ -130,6 +126,7 @@ internal sealed class DiskEndpoints(ClusterDisks disks)
         {
             await content.ReadExactlyAsync(first.AsMemory(0, count), cancellationToken);
             response.ContentLength = length;
+            SetDiskTime(context, Stopwatch.GetElapsedTime(started));
             await response.StartAsync(cancellationToken);
             response.BodyWriter.Write(first.AsSpan(0, count));
         }
@@ -234,6 +231,11 @@ internal sealed class DiskEndpoints(ClusterDisks disks)
             context.Response.Headers[DiskProtocol.ResultHeader] = Uri.EscapeDataString(result);
         }
     }
+
+    private static void SetDiskTime(HttpContext context, TimeSpan time) =>
+        context.Response.Headers[DiskProtocol.DiskTimeHeader] = ((long)time.TotalMilliseconds).ToString(
+            CultureInfo.InvariantCulture
+        );
 
     private IDisk GetDisk(string name) =>
         (DiskId.TryParse(name, out var id) ? disks.FindLocal(id) : null)

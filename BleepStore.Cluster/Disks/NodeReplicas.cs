@@ -15,6 +15,12 @@ internal sealed class NodeReplicas(ClusterDisks disks, PoolObjectStorage pool)
     /// <inheritdoc cref="ClusterDisks.ReceivedRequests"/>
     public long ReceivedRequests => _disks.ReceivedRequests;
 
+    /// <summary>The IDs of the online peers that have been slow for more than a moment.</summary>
+    public IEnumerable<string> SlowPeers =>
+        _disks
+            .Links.Where(static link => link.IsOnline && link.Pace.IsPersistentlySlow)
+            .Select(static link => link.Peer.Id);
+
     /// <summary>True if this node and the peers that it can reach are more than half of the cluster.</summary>
     public bool ReachesMajority => 2 * _disks.OfflinePeers.Length < _disks.Nodes.Length;
 

@@ -7,6 +7,7 @@ using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
 using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Cluster.Disks;
@@ -70,6 +71,7 @@ internal sealed partial class PeerLink : IAsyncDisposable
             ConnectTimeout = PollTimeout,
         };
         _http = new HttpClient(handler) { BaseAddress = peer.Blobs, Timeout = PollTimeout };
+        Pace = new NodePace(time, () => owner.Links.Select(static link => link.Pace));
         Schedule = new PollSchedule(unchecked((uint)HashCode.Combine(owner.Self, peer)));
         _loop = (owner.Jobs ?? new JobRunner(time)).RunAsync(
             Job.Every("peer_polling", Tick, StepAsync) with
@@ -86,6 +88,8 @@ internal sealed partial class PeerLink : IAsyncDisposable
     public string Address { get; }
 
     public PollSchedule Schedule { get; }
+
+    public NodePace Pace { get; }
 
     /// <summary>The peer's latest report, or null if it has not sent one.</summary>
     public NodeDisks? Report { get; private set; }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using BleepStore.Cluster.Peers;
@@ -21,6 +22,10 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
     private const int MaxBootsPerQuery = 100;
 
     private readonly WriteWindow _window = new();
+
+    // The windows use the system's clock, because they divide the time of a real link.
+    private readonly TransferWindow _writes = new(TimeProvider.System);
+    private readonly TransferWindow _reads = new(TimeProvider.System);
     private volatile DiskStatus _status = status;
 
     public DiskId Id => id;
@@ -30,6 +35,11 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
         get => _status;
         set => _status = value;
     }
+
+    public NodePace Pace => link.Pace;
+
+    /// <inheritdoc cref="TransferWindow.IsCongested"/>
+    public bool IsCongested => _writes.IsCongested || _reads.IsCongested;
 
     public bool RunsRepairs => link.Report?.RunsRepairs == true;
 
@@ -46,27 +56,23 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
     )
     {
         using var call = await BeginAsync(cancellationToken);
-        using var body = new ShardContent(shard, content, length, call);
+        using var body = new ShardContent(shard, content, length, call, _writes);
         await body.FillAsync(cancellationToken);
 
         // A streamed write may wait for its client, and a repair for other work, so neither may hold a place in the window.
         var window = body.HasEnded && !isRepair ? _window : null;
         if (window is not null)
         {
-            var queued = content as IQueuedContent;
-            queued?.OnQueued(window);
-            await window.EnterAsync(cancellationToken);
-            queued?.OnDequeued();
+            await body.WaitInQueueAsync(window.EnterAsync(cancellationToken));
         }
 
         try
         {
             var path = $"{DiskProtocol.Root}/{id}/{shard}{(isRepair ? "?repair" : "")}";
-            var locator = GetResult(
-                await call.SendAsync(HttpMethod.Put, path, body, PeerCall.StallTimeout, cancellationToken),
-                shard
-            );
-            window?.OnStored();
+            await body.WaitForTurnAsync(cancellationToken);
+            var response = await call.SendAsync(HttpMethod.Put, path, body, PeerCall.StallTimeout, cancellationToken);
+            var locator = GetResult(response, shard);
+            body.OnStored(DiskProtocol.ReadDiskTime(response));
             return locator;
         }
         catch (StorageUnavailableException) when (body.SourceError is { } error)
@@ -90,9 +96,22 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
         ArgumentOutOfRangeException.ThrowIfNegative(length);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(length, shard.Length - offset);
-        return await RequestRangeAsync(shard, offset, length, cancellationToken) is { } call
-            ? new RangeStream(this, shard, call, offset, offset + length)
-            : null;
+        var transfer = _reads.Open(length);
+        try
+        {
+            if (await RequestRangeAsync(shard, offset, length, transfer, cancellationToken) is not { } call)
+            {
+                return null;
+            }
+
+            var stream = new RangeStream(this, shard, call, transfer, offset, offset + length);
+            transfer = null;
+            return stream;
+        }
+        finally
+        {
+            transfer?.Dispose();
+        }
     }
 
     public async ValueTask<ShardState> VerifyAsync(Shard shard, CancellationToken cancellationToken)
@@ -229,9 +248,11 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
         Shard shard,
         long offset,
         long length,
+        TransferWindow.Transfer transfer,
         CancellationToken cancellationToken
     )
     {
+        await transfer.BeginStepAsync(cancellationToken);
         PeerCall? call = await BeginAsync(cancellationToken);
         try
         {
@@ -252,6 +273,7 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
             }
 
             GetResult(response, shard.Id);
+            transfer.OnResponse(bytes: 0, DiskProtocol.ReadDiskTime(response));
             var result = call;
             call = null;
             return result;
@@ -295,9 +317,17 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
     /// Reads a byte range of a shard. If the response ends early, the stream requests the rest of the range. The peer then either sends the
     /// remaining bytes or returns the error that ended the first response.
     /// </summary>
-    private sealed class RangeStream(RemoteDisk disk, Shard shard, PeerCall first, long start, long end)
-        : ReadOnlyStream
+    private sealed class RangeStream(
+        RemoteDisk disk,
+        Shard shard,
+        PeerCall first,
+        TransferWindow.Transfer transfer,
+        long start,
+        long end
+    ) : ReadOnlyStream
     {
+        // The duration of a short read says nothing about the link's speed.
+        private readonly NodePace? _pace = end - start >= DiskProtocol.ChunkSize ? disk.Pace : null;
         private PeerCall _call = first;
         private long _position = start;
 
@@ -311,6 +341,8 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
                 return 0;
             }
 
+            await transfer.BeginStepAsync(cancellationToken);
+            var started = Stopwatch.GetTimestamp();
             int count;
             try
             {
@@ -318,7 +350,7 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
             }
             catch (StorageUnavailableException) when (!_call.IsAborted)
             {
-                var next = await disk.RequestRangeAsync(shard, _position, end - _position, cancellationToken)
+                var next = await disk.RequestRangeAsync(shard, _position, end - _position, transfer, cancellationToken)
                     ?? throw new StorageUnavailableException(
                         $"Shard {shard.Id} was deleted from disk {disk.Id} while it was being read."
                     );
@@ -327,6 +359,8 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
                 count = await _call.ReadAsync(buffer, cancellationToken);
             }
 
+            transfer.EndStep(count);
+            _pace?.OnRead(count, Stopwatch.GetElapsedTime(started));
             _position += count;
             return count > 0
                 ? count
@@ -340,6 +374,7 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
             if (disposing)
             {
                 _call.Dispose();
+                transfer.Dispose();
             }
 
             base.Dispose(disposing);

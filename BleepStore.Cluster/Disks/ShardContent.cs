@@ -3,6 +3,7 @@ using System.Net;
 using System.Runtime.ExceptionServices;
 using BleepStore.Cluster.Peers;
 using BleepStore.Storage;
+using BleepStore.Storage.Pool.Disks;
 
 namespace BleepStore.Cluster.Disks;
 
@@ -10,8 +11,16 @@ namespace BleepStore.Cluster.Disks;
 /// The HTTP request body that writes a shard to a peer. The last chunk is sent only after the source stream has ended without an error, so
 /// the peer never receives a complete body for a rejected upload.
 /// </summary>
-internal sealed class ShardContent(BlobId shard, Stream source, long? declaredLength, PeerCall call) : HttpContent
+internal sealed class ShardContent(
+    BlobId shard,
+    Stream source,
+    long? declaredLength,
+    PeerCall call,
+    TransferWindow window
+) : HttpContent
 {
+    private readonly TransferWindow.Transfer _transfer = window.Open(declaredLength);
+
     // For a shard that is shorter than a chunk, the buffer has one extra byte. The read that detects the end of the source needs that
     // space.
     private byte[]? _buffer = ArrayPool<byte>.Shared.Rent(
@@ -51,6 +60,21 @@ internal sealed class ShardContent(BlobId shard, Stream source, long? declaredLe
         }
     }
 
+    /// <summary>Waits until the next chunk may be sent. Call this method once before sending the request.</summary>
+    public ValueTask WaitForTurnAsync(CancellationToken cancellationToken) =>
+        WaitInQueueAsync(new ValueTask(_transfer.BeginStepAsync(cancellationToken)));
+
+    /// <summary>Tells the source that a wait is for other writes to the disk.</summary>
+    public async ValueTask WaitInQueueAsync(ValueTask wait)
+    {
+        var queued = wait.IsCompleted ? null : source as IQueuedContent;
+        queued?.OnQueued(window);
+        await wait;
+        queued?.OnDequeued();
+    }
+
+    public void OnStored(TimeSpan diskTime) => _transfer.OnResponse(_filled, diskTime);
+
     protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) =>
         SerializeToStreamAsync(stream, context, CancellationToken.None);
 
@@ -75,6 +99,7 @@ internal sealed class ShardContent(BlobId shard, Stream source, long? declaredLe
             }
 
             call.StopTimeout();
+            _transfer.EndStep(_filled);
             try
             {
                 await FillAsync(cancellationToken);
@@ -84,6 +109,8 @@ internal sealed class ShardContent(BlobId shard, Stream source, long? declaredLe
                 SourceError = ExceptionDispatchInfo.Capture(e);
                 throw new IOException("The source of the shard failed.", e);
             }
+
+            await WaitForTurnAsync(cancellationToken);
         }
     }
 
@@ -98,6 +125,7 @@ internal sealed class ShardContent(BlobId shard, Stream source, long? declaredLe
         if (disposing && Interlocked.Exchange(ref _buffer, value: null) is { } buffer)
         {
             ArrayPool<byte>.Shared.Return(buffer);
+            _transfer.Dispose();
         }
 
         base.Dispose(disposing);

@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using BleepStore.Storage.Pool.Disks;
 
 namespace BleepStore.Cluster.Disks;
 
@@ -9,7 +8,7 @@ namespace BleepStore.Cluster.Disks;
 /// connections at once. Thread-safe.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore never allocates a wait handle.")]
-internal sealed class WriteWindow : IWriteQueue
+internal sealed class WriteWindow
 {
     public const int InitialSize = 16;
 
@@ -18,9 +17,6 @@ internal sealed class WriteWindow : IWriteQueue
 
     private readonly SemaphoreSlim _free = new(InitialSize);
     private long _waits;
-    private long _storedWrites;
-
-    public long StoredWrites => Interlocked.Read(ref _storedWrites);
 
     /// <summary>Waits until a write may start. The caller must then call <see cref="Exit"/>.</summary>
     public async ValueTask EnterAsync(CancellationToken cancellationToken)
@@ -33,9 +29,6 @@ internal sealed class WriteWindow : IWriteQueue
             _free.Release();
         }
     }
-
-    /// <summary>Records that the disk has stored a write. Call it before <see cref="Exit"/>.</summary>
-    public void OnStored() => Interlocked.Increment(ref _storedWrites);
 
     public void Exit() => _free.Release();
 }

@@ -12,6 +12,8 @@ namespace BleepStore.Cluster.Peers;
 internal sealed class BatchingTlsStream : SslStream
 {
     private const int RecordSize = 16 * 1024;
+    private const int LinuxTcpNotSentLowWatermark = 25;
+    private const int MaxUnsentBytes = 128 * 1024;
 
     private readonly BatchingSocketStream _transport;
 
@@ -34,6 +36,7 @@ internal sealed class BatchingTlsStream : SslStream
         BatchingTlsStream? stream = null;
         try
         {
+            LimitUnsentData(socket);
             await socket.ConnectAsync(endPoint, cancellationToken);
             stream = new BatchingTlsStream(new BatchingSocketStream(socket));
             options.TargetHost = endPoint.Host;
@@ -66,6 +69,26 @@ internal sealed class BatchingTlsStream : SslStream
             _transport.BeginBatch();
             await base.WriteAsync(batch, cancellationToken);
             await _transport.SendBatchAsync(cancellationToken);
+        }
+    }
+
+    // Linux would accept megabytes at once, and keep sending them after the transfer's turn has ended.
+    private static void LimitUnsentData(Socket socket)
+    {
+        try
+        {
+            if (OperatingSystem.IsLinux())
+            {
+                socket.SetRawSocketOption(
+                    (int)SocketOptionLevel.Tcp,
+                    LinuxTcpNotSentLowWatermark,
+                    BitConverter.GetBytes(MaxUnsentBytes)
+                );
+            }
+        }
+        catch (SocketException)
+        {
+            // A sandboxed kernel may lack the option.
         }
     }
 }

@@ -47,6 +47,9 @@ internal static class DiskProtocol
     /// </summary>
     public const string ResultHeader = "x-bleepstore-result";
 
+    /// <summary>The response header with the milliseconds that a read or write has waited for the disk. Release 0.5 does not send it.</summary>
+    public const string DiskTimeHeader = "x-bleepstore-disk-ms";
+
     /// <summary>
     /// The status code for a shard that the disk does not hold. It is not 404, because older releases send 404 for every unknown path.
     /// </summary>
@@ -82,6 +85,12 @@ internal static class DiskProtocol
         response.Headers.NonValidated.TryGetValues(ResultHeader, out var values)
             ? Uri.UnescapeDataString(values.ToString())
             : "";
+
+    public static TimeSpan ReadDiskTime(HttpResponseMessage response) =>
+        response.Headers.NonValidated.TryGetValues(DiskTimeHeader, out var values)
+        && int.TryParse(values.ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds)
+            ? TimeSpan.FromMilliseconds(milliseconds)
+            : TimeSpan.Zero;
 
     /// <summary>Formats one line of a disk's shard list.</summary>
     public static string Write(Shard shard) =>

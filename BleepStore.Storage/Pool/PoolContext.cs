@@ -37,6 +37,8 @@ internal sealed partial class PoolContext(
 
     public ReleaseClock ReleaseClock { get; } = new(time);
 
+    public SkipBudget Skips { get; } = new();
+
     public RunningWrites Writes { get; } = new(time);
 
     /// <summary>Uses the system's clock, because it divides the time of real disks.</summary>

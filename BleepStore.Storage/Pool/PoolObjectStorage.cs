@@ -120,6 +120,7 @@ internal sealed class PoolObjectStorage : IObjectStorage
             cancellationToken
         );
         var pool = new PoolObjectStorage(context);
+        disks.ReportClientsTo(context.Clients);
         disks.PublishWrites(() => options.IsReadOnly ? WriteReport.None : context.Writes.Report(context.Layout));
         await pool.Admin.ApplyConfiguredCodeAsync(cancellationToken);
         pool.Supervisor.Observe();

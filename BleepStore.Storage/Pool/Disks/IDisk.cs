@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool.Repair;
 
 namespace BleepStore.Storage.Pool.Disks;
@@ -90,6 +91,9 @@ internal interface IDisk
 
     /// <summary>Returns at once, without I/O.</summary>
     DiskStatus Status { get; }
+
+    /// <summary>How the disk's node keeps up with the other peers. Null for a disk of this node.</summary>
+    NodePace? Pace => null;
 
     /// <summary>
     /// Durably stores a shard and returns its <see cref="Shard.Locator"/>. If reading the content fails, nothing is stored.
@@ -188,6 +192,12 @@ internal interface IDiskSet : IAsyncDisposable
 
     /// <summary>The latest report of each other node that responds. It is null for a node of an earlier release.</summary>
     IEnumerable<(string Node, WriteReport? Writes)> PeerWrites => [];
+
+    /// <summary>True while a peer is slow, or transfers have to wait for the link to one.</summary>
+    bool IsCongested => false;
+
+    /// <summary>Counts the shards that other nodes write here for their clients as this node's client traffic.</summary>
+    void ReportClientsTo(ClientTraffic clients) { }
 
     /// <summary>Sets the source of the report that the other nodes see in <see cref="PeerWrites"/>.</summary>
     void PublishWrites(Func<WriteReport> report) { }

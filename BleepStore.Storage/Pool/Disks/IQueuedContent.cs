@@ -3,8 +3,8 @@ namespace BleepStore.Storage.Pool.Disks;
 /// <summary>A queue on this node in which writes wait before they are sent to a disk.</summary>
 internal interface IWriteQueue
 {
-    /// <summary>The number of the queue's writes that the disk has stored. Thread-safe.</summary>
-    long StoredWrites { get; }
+    /// <summary>A number that grows whenever the disk accepts data. Thread-safe.</summary>
+    long Progress { get; }
 }
 
 /// <summary>The content of a write whose caller measures the disk's lag. Waiting in a queue that advances is not lag.</summary>

@@ -49,10 +49,10 @@ internal sealed class BlobRepairer(PoolContext pool)
     /// <summary>Runs a job. Returns true if a repair changed the locator or found no blob, or if a move succeeded.</summary>
     public async ValueTask<bool> RunAsync(RepairJob job, CancellationToken cancellationToken)
     {
-        // An SSD serves clients and repairs at once, so pauses would only prolong the reduced redundancy.
+        // An SSD serves clients and repairs at once, so unless a link is full, pauses would only prolong the reduced redundancy.
         var disks = pool.DiskSet.Disks.OfType<ILocalDisk>().Select(static disk => disk.Status);
         var hasHardDisk = disks.Any(static disk => disk.IsOnline && !DiskDevice.IsSolidState(disk.Device));
-        ClientTraffic.Current = hasHardDisk ? pool.Clients : null;
+        ClientTraffic.Current = hasHardDisk || pool.DiskSet.IsCongested ? pool.Clients : null;
         await ClientTraffic.YieldAsync(cancellationToken);
         var layout = pool.Layout.Map.Epoch < job.Epoch ? await pool.RefreshAsync(cancellationToken) : pool.Layout;
         return job.Source.IsNone

@@ -265,6 +265,7 @@ internal sealed class PoolCensus(
             {
                 _countApplied = nodes is null ? _countApplied : number;
                 _queued = counts;
+                pool.Skips.OnCounted(counts.All.Blobs, counts.All.Bytes);
                 _nodes = nodes;
             }
         }

@@ -3,6 +3,7 @@ using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool.Coding;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Repair;
 
 namespace BleepStore.Storage.Pool.Streaming;
 
@@ -27,7 +28,9 @@ internal sealed class PoolWriter(PoolContext pool)
             await WaitForDisksAsync(started, length, failures: [], cancellationToken);
         }
 
-        var write = await WriteAsync(id, plan, content, length, isRepair: false, cancellationToken);
+        using var skip = new Skip(pool.Skips, length);
+        plan = AvoidSlowNodes(plan, length, pool.SeedFor(id), skip);
+        var write = await WriteAsync(id, plan, content, length, isRepair: false, skip, cancellationToken);
         var placement = new Placement(plan.Code.Data, write.Slots);
         if (!plan.IsDurable(write.Slots))
         {
@@ -92,12 +95,28 @@ internal sealed class PoolWriter(PoolContext pool)
             layout.IsDurable(plan.Code, plan.Targets.Select(disk => disk?.Id ?? default)) ? plan : null;
     }
 
+    // The code must stay the same, because converting the blob later would move more data over the slow link than its shard does.
+    private static Plan AvoidSlowNodes(Plan plan, long? length, ulong seed, Skip skip)
+    {
+        if (!Array.Exists(plan.Targets, IsAvoided))
+        {
+            return plan;
+        }
+
+        var avoided = plan.Layout.Disks.Where(IsAvoided).Select(disk => disk.Id).ToHashSet();
+        var other = FindPlan(plan.Layout, length, seed, avoided);
+        return other is not null && other.Code == plan.Code && (other.IsComplete || skip.TryBegin()) ? other : plan;
+
+        static bool IsAvoided(IDisk? disk) => disk?.Pace?.IsAvoidedByWrites == true;
+    }
+
     private async ValueTask<ShardWrite> WriteAsync(
         BlobId id,
         Plan plan,
         Stream content,
         long? length,
         bool isRepair,
+        Skip? skip,
         CancellationToken cancellationToken
     )
     {
@@ -113,7 +132,8 @@ internal sealed class PoolWriter(PoolContext pool)
                 isRepair,
                 plan.IsEnough,
                 pool.Time,
-                cancellationToken
+                cancellationToken,
+                maySkip: skip is null ? null : skip.TryBegin
             );
         }
         finally
@@ -166,7 +186,7 @@ internal sealed class PoolWriter(PoolContext pool)
                     pool.Time,
                     cancellationToken
                 ) ?? throw Failure(length, failures);
-                var write = await WriteAsync(id, plan, content, length, isRepair: true, cancellationToken);
+                var write = await WriteAsync(id, plan, content, length, isRepair: true, skip: null, cancellationToken);
                 var placement = new Placement(plan.Code.Data, write.Slots);
                 if (plan.IsDurable(write.Slots))
                 {
@@ -232,6 +252,26 @@ internal sealed class PoolWriter(PoolContext pool)
                 "Too few disks are online to store the object safely. Run 'bleepstore disk list' to see their states.",
                 innerException: failures.FirstOrDefault()
             );
+    }
+
+    /// <summary>One write's share of the <see cref="SkipBudget"/>. A blob of unknown length gets none.</summary>
+    private sealed class Skip(SkipBudget budget, long? length) : IDisposable
+    {
+        private bool _hasBegun;
+
+        public bool TryBegin()
+        {
+            _hasBegun = _hasBegun || (length is { } known && budget.TryBegin(known));
+            return _hasBegun;
+        }
+
+        public void Dispose()
+        {
+            if (_hasBegun)
+            {
+                budget.End(length!.Value);
+            }
+        }
     }
 
     private sealed record Plan(PoolLayout Layout, ErasureCode Code, IDisk?[] Targets)

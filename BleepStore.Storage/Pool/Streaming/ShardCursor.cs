@@ -57,6 +57,9 @@ internal sealed class ShardCursor(int index, Slot slot, Shard shard, IDisk? disk
     /// <summary>True if the shard was slow or failed repeatedly. Such a shard is used only if the other shards do not suffice.</summary>
     public bool IsAvoided { get; set; } = disk is not null && SlowDisks.Contains(disk, time);
 
+    /// <summary>True if the disk's node has been slower than other nodes. Its shard is used only if theirs do not suffice.</summary>
+    public bool IsOutpaced { get; } = disk?.Pace?.IsAvoidedByReads == true;
+
     /// <summary>True if another disk of the same node was slow.</summary>
     public bool IsOnSlowNode { get; set; }
 

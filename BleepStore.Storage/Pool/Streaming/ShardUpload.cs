@@ -32,6 +32,8 @@ internal sealed class ShardUpload(IDisk disk, int index, StripeRing ring, Wakeup
     private long _queueProgress;
     private long _queueAdvancedAt = long.MinValue;
     private volatile Exception? _failure;
+    private long? _busyAt;
+    private TimeSpan _busyTime;
 
     public IDisk Disk => disk;
 
@@ -54,6 +56,21 @@ internal sealed class ShardUpload(IDisk disk, int index, StripeRing ring, Wakeup
         get => Interlocked.Read(ref _goal);
         set => Interlocked.Exchange(ref _goal, value);
     }
+
+    /// <summary>How long the disk has taken so far, without the time in which it had to wait for data.</summary>
+    public TimeSpan BusyTime
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _busyTime + (_busyAt is { } at ? time.GetElapsedTime(at) : TimeSpan.Zero);
+            }
+        }
+    }
+
+    /// <summary>How long the write has waited for this upload in total, although the other targets were enough.</summary>
+    public TimeSpan CausedDelay { get; set; }
 
     public Slot Slot => Reached == Stored ? new Slot(disk.Id, _locator!) : Slot.Missing;
 
@@ -81,7 +98,7 @@ internal sealed class ShardUpload(IDisk disk, int index, StripeRing ring, Wakeup
         lock (_lock)
         {
             _queue = queue;
-            _queueProgress = queue.StoredWrites;
+            _queueProgress = queue.Progress;
         }
     }
 
@@ -136,10 +153,23 @@ internal sealed class ShardUpload(IDisk disk, int index, StripeRing ring, Wakeup
 
     private void ObserveQueue()
     {
-        if (_queue?.StoredWrites is { } stored && stored != _queueProgress)
+        if (_queue?.Progress is { } current && current != _queueProgress)
         {
-            _queueProgress = stored;
+            _queueProgress = current;
             _queueAdvancedAt = time.GetTimestamp();
+        }
+    }
+
+    private void SetBusy(bool isBusy)
+    {
+        if (isBusy)
+        {
+            _busyAt ??= time.GetTimestamp();
+        }
+        else if (_busyAt is { } at)
+        {
+            _busyTime += time.GetElapsedTime(at);
+            _busyAt = null;
         }
     }
 
@@ -169,6 +199,7 @@ internal sealed class ShardUpload(IDisk disk, int index, StripeRing ring, Wakeup
             }
 
             Interlocked.Exchange(ref _reached, position);
+            SetBusy(total > 0 || isComplete);
         }
 
         var goal = Goal;
@@ -195,6 +226,7 @@ internal sealed class ShardUpload(IDisk disk, int index, StripeRing ring, Wakeup
                 }
                 else if (_failure is null)
                 {
+                    SetBusy(isBusy: false);
                     _locator = locator;
                     _storedAt = time.GetTimestamp();
                     Interlocked.Exchange(ref _reached, Stored);

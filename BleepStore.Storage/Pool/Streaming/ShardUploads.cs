@@ -16,6 +16,7 @@ internal sealed class ShardUploads : IAsyncDisposable
     private const double SyncBytesPerSecond = 64 << 20;
 
     private static readonly TimeSpan MaxLag = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxSlowNodeLag = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(200);
 
     private readonly Wakeup _progress = new(resumeInline: false);
@@ -54,9 +55,13 @@ internal sealed class ShardUploads : IAsyncDisposable
             {
                 var isFirstLocal = disk is ILocalDisk && !_uploads.Exists(static upload => upload.IsFirstLocal);
                 _uploads.Add(new ShardUpload(disk, index, ring, _progress, time) { IsFirstLocal = isFirstLocal });
+                disk.Pace?.OnWriteStarted();
             }
         }
     }
+
+    /// <summary>Returns true if the write may leave out a node that is slow, but has not stalled.</summary>
+    public Func<bool>? MaySkip { get; init; }
 
     public bool HasTargets => _uploads.Exists(static upload => upload.Failure is null);
 
@@ -97,6 +102,7 @@ internal sealed class ShardUploads : IAsyncDisposable
             if (_isCheckDue)
             {
                 _isCheckDue = false;
+                ComparePeers();
                 DropLaggards(goal);
                 continue;
             }
@@ -109,6 +115,26 @@ internal sealed class ShardUploads : IAsyncDisposable
             );
             await _progress.WaitAsync();
         }
+    }
+
+    /// <summary>Tells each peer's <see cref="NodePace"/> how its upload compares with the median upload to the peers.</summary>
+    public void ComparePeers()
+    {
+        if (_uploads.Count(IsComparable) < 2)
+        {
+            return;
+        }
+
+        var peers = _uploads.Where(IsComparable).OrderBy(static upload => upload.BusyTime).ToList();
+        var median = peers.ElementAtOrDefault((peers.Count - 1) / 2);
+        foreach (var upload in peers)
+        {
+            // The disks of one node say nothing about each other's link.
+            var other = upload.Disk.Pace == median!.Disk.Pace ? upload : median;
+            upload.Disk.Pace!.OnCompared(_ring.Published, upload.BusyTime, other.BusyTime);
+        }
+
+        static bool IsComparable(ShardUpload upload) => upload is { Failure: null, Disk.Pace: not null };
     }
 
     public ShardWrite ToResult(long length)
@@ -136,7 +162,11 @@ internal sealed class ShardUploads : IAsyncDisposable
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    public ValueTask DisposeAsync() => _timer?.DisposeAsync() ?? ValueTask.CompletedTask;
+    public ValueTask DisposeAsync()
+    {
+        _uploads.ForEach(static upload => upload.Disk.Pace?.OnWriteEnded());
+        return _timer?.DisposeAsync() ?? ValueTask.CompletedTask;
+    }
 
     private void RequestCheck()
     {
@@ -177,7 +207,8 @@ internal sealed class ShardUploads : IAsyncDisposable
         var isSync = goal == ShardUpload.Stored;
         var othersTook = _time.GetElapsedTime(isSync ? _completedAt : _publishedAt[_ring.PlaceOf(goal - 1)], arrival);
         var limit = MaxLag + (2 * othersTook) + TimeSpan.FromSeconds(isSync ? _ring.Published / SyncBytesPerSecond : 0);
-        if (_time.GetElapsedTime(arrival) < limit || !_isEnough(isAhead))
+        var hasSlowNode = _uploads.Exists(static upload => upload.Disk.Pace?.IsSlow == true);
+        if ((_time.GetElapsedTime(arrival) < limit && !hasSlowNode) || !_isEnough(isAhead))
         {
             return;
         }
@@ -186,9 +217,10 @@ internal sealed class ShardUploads : IAsyncDisposable
         {
             if (
                 !isAhead[upload.Index]
+                && upload.Failure is null
                 && upload.Reached < goal
                 && upload.Disk is not ILocalDisk { IsWaking: true }
-                && _time.GetElapsedTime(upload.FindLagStart(arrival)) >= limit
+                && IsTooLate(upload, arrival, limit)
             )
             {
                 upload.Drop(
@@ -198,5 +230,18 @@ internal sealed class ShardUploads : IAsyncDisposable
                 );
             }
         }
+    }
+
+    private bool IsTooLate(ShardUpload upload, long othersArrivedAt, TimeSpan limit)
+    {
+        var lag = _time.GetElapsedTime(upload.FindLagStart(othersArrivedAt));
+        if (upload.Disk.Pace?.IsSlow != true)
+        {
+            return lag >= limit;
+        }
+
+        // A slow node is a little late for every stripe, so its delays add up. If it may not be skipped, only a long stall drops it.
+        upload.CausedDelay += CheckInterval;
+        return (upload.CausedDelay >= MaxLag && MaySkip?.Invoke() == true) || lag >= limit + MaxSlowNodeLag;
     }
 }

@@ -37,6 +37,7 @@ internal static class ShardWriter
     /// targets. Slow targets are dropped only in that case.
     /// </param>
     /// <param name="onSent">Called once the targets have received all data and the buffers are free. The shards may not be durable yet.</param>
+    /// <param name="maySkip">Returns true if the write may leave out a slow node. Null if it may not.</param>
     public static async ValueTask<ShardWrite> WriteAsync(
         BlobId blob,
         ErasureCode code,
@@ -47,13 +48,14 @@ internal static class ShardWriter
         Func<IReadOnlyList<bool>, bool> isEnough,
         TimeProvider time,
         CancellationToken cancellationToken,
-        Func<Task>? onSent = null
+        Func<Task>? onSent = null,
+        Func<bool>? maySkip = null
     )
     {
         Invariant.Check(targets.Count == code.Width, "A write must have one slot for each shard of its code.");
         cancellationToken.ThrowIfCancellationRequested();
         using var ring = new StripeRing(code, length);
-        await using var uploads = new ShardUploads(targets, ring, Start, isEnough, time);
+        await using var uploads = new ShardUploads(targets, ring, Start, isEnough, time) { MaySkip = maySkip };
         try
         {
             var total = await EncodeAsync(code, content, length, ring, uploads, cancellationToken);
@@ -65,6 +67,7 @@ internal static class ShardWriter
             }
 
             await uploads.WaitAsync(ShardUpload.Stored, cancellationToken);
+            uploads.ComparePeers();
             return uploads.ToResult(total);
         }
         catch (Exception exception)

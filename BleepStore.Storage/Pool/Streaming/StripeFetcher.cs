@@ -231,7 +231,7 @@ internal sealed class StripeFetcher : IAsyncDisposable
         {
             var isExpected =
                 _states[shard] is FrameState.Untried or FrameState.Pending
-                && _cursors[shard] is { IsAvoided: false, IsOffline: false };
+                && _cursors[shard] is { IsAvoided: false, IsOutpaced: false, IsOffline: false };
             if (!isExpected && _states[shard] != FrameState.Intact)
             {
                 return false;
@@ -311,6 +311,7 @@ internal sealed class StripeFetcher : IAsyncDisposable
             var isWorse in (ReadOnlySpan<bool>)
                 [
                     cursor.IsOffline,
+                    cursor.IsOutpaced,
                     cursor.IsAvoided,
                     !isNeeded,
                     !cursor.IsAt(needed.Stripe),

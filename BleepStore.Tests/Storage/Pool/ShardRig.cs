@@ -61,6 +61,19 @@ internal sealed class ShardRig
     public void MakeRemote(params int[] shards) =>
         Array.ForEach(shards, shard => Targets[shard] = new Remote(Disks[shard], OpensYield));
 
+    /// <summary>Puts a shard on a node that is known to be slow.</summary>
+    public void MakeSlow(int shard)
+    {
+        var pace = new NodePace(Time, static () => []);
+        while (!pace.IsSlow)
+        {
+            Time.Advance(NodePace.Period);
+            pace.OnCompared(bytes: 0, NodePace.Period, TimeSpan.Zero);
+        }
+
+        Targets[shard] = new Remote(Disks[shard], OpensYield) { Pace = pace };
+    }
+
     public void TakeOffline(int shard) => Disks[shard].Status = Disks[shard].Status with { Problem = "Unplugged." };
 
     public void Corrupt(int shard, int stripe) => Disks[shard].Corrupt(IdOf(shard), (long)stripe * Frame);
@@ -138,6 +151,8 @@ internal sealed class ShardRig
         public DiskId Id => disk.Id;
 
         public DiskStatus Status => disk.Status;
+
+        public NodePace? Pace { get; init; }
 
         public ValueTask<string> WriteAsync(
             BlobId shard,

@@ -291,7 +291,7 @@ public sealed class ShardWriterTests
 
         public int QueueReads => Volatile.Read(ref _queueReads);
 
-        public long StoredWrites
+        public long Progress
         {
             get
             {
