@@ -15,6 +15,9 @@ internal interface IOwnerFile
     /// <summary>Replaces the file atomically and durably.</summary>
     ValueTask WriteAsync(byte[] content, CancellationToken cancellationToken);
 
+    /// <summary>Sets the check that must pass before the storage repeats a failed deletion. A disk repeats none.</summary>
+    void GuardRetries(Func<CancellationToken, ValueTask<bool>> isOwned) { }
+
     /// <summary>True if the last read found the disk out of place, so that its result says nothing about the owner.</summary>
     bool WasUnmounted => false;
 }

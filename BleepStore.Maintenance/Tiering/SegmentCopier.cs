@@ -6,12 +6,14 @@ using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Rules.Expiration;
 using BleepStore.Storage;
+using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Maintenance.Tiering;
 
 /// <summary>Copies a blob's stored bytes to a new blob in another place, and verifies the copy. It needs no encryption keys.</summary>
 internal sealed class SegmentCopier(
     IObjectStorage storage,
+    StorageTiers tiers,
     ObjectReader reader,
     ContentWriter writer,
     PendingBlobs pending,
@@ -44,6 +46,9 @@ internal sealed class SegmentCopier(
 
         // A move to a tier frees space, so it must also work on a full disk.
         await using var space = address.Tier is null ? freeSpace.Reserve(length, tier: null, content) : null;
+
+        // A source that cannot be opened fails promptly, because there is no progress to keep yet.
+        var transfer = BackgroundCopy.Begin();
         address = address with { IsEncrypted = !source.KeySalt.IsEmpty, IsReadBack = settings.ReadsCopiesBack };
         var blob = await pending.WriteAsync(storage, address, space?.Content ?? content, length, cancellationToken);
         var copy = new Segment(
@@ -63,6 +68,12 @@ internal sealed class SegmentCopier(
         {
             crashPoints.Hit("tier.copied");
             await VerifyAsync(copy, length, content, cancellationToken);
+            if (transfer.WasInterrupted && address.Tier is { } tier)
+            {
+                // Another copy of the store may have claimed the tier during the outage, and would delete this blob as an orphan.
+                await tiers.Require(tier).ConfirmOwnershipAsync(cancellationToken);
+            }
+
             crashPoints.Hit("tier.verified");
             return copy;
         }

@@ -419,6 +419,7 @@ internal sealed class TierOwnership(
             Predecessor = primary.Settings.Predecessor,
         };
         var ownership = new StorageOwnership(metadata, location.OwnerFile, settings, time);
+        location.OwnerFile.GuardRetries(ownership.VerifyAsync);
         return new Connection(location, ownership, new TierRenewal(location, ownership, time));
     }
 

@@ -132,7 +132,7 @@ internal sealed class StoragePairing(
                     CreateSnapshotLogger,
                     cancellationToken
                 );
-        return new StorageOwnership(
+        var ownership = new StorageOwnership(
             metadata,
             metadata.IsDurable ? storageFactory.OwnerFile : null,
             settings,
@@ -141,6 +141,8 @@ internal sealed class StoragePairing(
         {
             History = Protection,
         };
+        storageFactory.OwnerFile?.GuardRetries(ownership.VerifyAsync);
+        return ownership;
     }
 
     /// <summary>Returns the backends of primary storage that hold blobs, and throws if the configuration lacks one of them or a tier.</summary>

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using System.Net.Sockets;
 using System.Text;
 using Amazon.Runtime;
 using Amazon.S3;
@@ -9,7 +10,7 @@ using BleepStore.Storage.Gateways;
 namespace BleepStore.Storage.Aws;
 
 /// <summary>Stores blobs in an Amazon S3 or S3-compatible bucket, optionally under a key prefix.</summary>
-/// <param name="client">A client with retries disabled, because <see cref="ProviderRetryPolicy"/> handles retries. This instance takes
+/// <param name="client">A client with retries disabled, because <see cref="ProviderCalls"/> handles retries. This instance takes
 /// ownership of the client.</param>
 internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string prefix) : IBlobProvider
 {
@@ -248,6 +249,8 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
         {
             AmazonS3Exception e => new ProviderFault(KindOf(e), $"{e.ErrorCode}: {e.Message}"),
             AmazonClientException
+            or AmazonServiceException { InnerException: not null }
+            or SocketException
             or HttpRequestException
             or IOException
             or OperationCanceledException

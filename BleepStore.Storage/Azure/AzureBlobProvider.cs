@@ -10,7 +10,7 @@ using BleepStore.Storage.Gateways;
 namespace BleepStore.Storage.Azure;
 
 /// <summary>Stores blobs in an Azure Blob Storage container, optionally under a name prefix.</summary>
-/// <param name="container">Returns the client for the current credentials. It must leave retries to <see cref="ProviderRetryPolicy"/>.</param>
+/// <param name="container">Returns the client for the current credentials. It must leave retries to <see cref="ProviderCalls"/>.</param>
 internal sealed class AzureBlobProvider(Func<BlobContainerClient> container, string prefix) : IBlobProvider
 {
     /// <summary>The <see cref="StoredBlob.Backend"/> value for this provider.</summary>

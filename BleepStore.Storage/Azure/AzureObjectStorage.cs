@@ -73,7 +73,7 @@ public static class AzureObjectStorage
     private static BlobClientOptions CreateOptions()
     {
         var options = new BlobClientOptions();
-        // ProviderRetryPolicy handles timeouts and retries.
+        // ProviderCalls handles timeouts and retries.
         options.Retry.MaxRetries = 0;
         options.Retry.NetworkTimeout = Timeout.InfiniteTimeSpan;
         options.Transport = Transport;

@@ -12,7 +12,7 @@ namespace BleepStore.Storage.Gateways;
 #pragma warning disable CA1001 // Part needs no disposal. Its pooled buffers are recycled only when the SDK has finished reading them.
 internal sealed class BlobUpload(
     IBlobProvider provider,
-    ProviderRetryPolicy calls,
+    ProviderCalls calls,
     NewObject target,
     BlobEncoder encoder,
     long? declaredLength
@@ -28,12 +28,19 @@ internal sealed class BlobUpload(
     // object whose name is the unique blob id. MoveToTargetAsync then copies that object to the target.
     private readonly NewObject _partsTarget =
         target.Blob is { } blob && !provider.IsolatesUploads ? new NewObject(blob.ToString()) : target;
+    private readonly ProviderCalls _data = calls.ForData;
     private Part _part = new();
+    private UplinkQueue.Place? _place;
     private IProviderUpload? _upload;
     private Task _inFlight = Task.CompletedTask;
     private int _parts;
     private long _length;
     private long _stored;
+
+    /// <summary>Paces the source, or null to read it at full speed.</summary>
+    public UplinkQueue? Uplink { get; init; }
+
+    public required AbandonedUploads Abandoned { get; init; }
 
     private NewObject UploadTarget => _upload is null ? target : _partsTarget;
 
@@ -54,6 +61,7 @@ internal sealed class BlobUpload(
                 }
 
                 _part.Add(frame.Bytes, frame.Length);
+                await PaceAsync(cancellationToken);
             }
 
             cancellationToken.ThrowIfCancellationRequested();
@@ -66,6 +74,12 @@ internal sealed class BlobUpload(
         }
         catch (Exception e)
         {
+            Leave(_place, isStored: false);
+            if (e is StorageUnavailableException)
+            {
+                Uplink?.AdmitAll();
+            }
+
             await failure.CancelAsync();
             await _inFlight.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await RemoveAsync(mayExist && e is not ProviderFaultException);
@@ -124,22 +138,64 @@ internal sealed class BlobUpload(
         return (frame, stored);
     }
 
+    private ValueTask PaceAsync(CancellationToken cancellationToken)
+    {
+        // A source of unknown length takes a place only once it has proved to be large.
+        var remaining = declaredLength - _length;
+        if (_place is null && _part.Length + (remaining ?? 0) >= UplinkQueue.MinPartBytes)
+        {
+            _place = Uplink?.Enter(Math.Min(_partSize, _part.Length + (remaining ?? _partSize)));
+        }
+
+        return _place is null
+            ? ValueTask.CompletedTask
+            : Uplink!.WaitToReadAsync(_place, _part.Length, cancellationToken);
+    }
+
+    /// <summary>Sends the buffered part in its turn, and begins a new one.</summary>
+    private async Task SendPartAsync(Func<Part, Task> send, CancellationToken cancellationToken)
+    {
+        var part = _part;
+        var place = _place;
+        _part = new Part();
+        _place = null;
+        var isStored = false;
+        try
+        {
+            if (place is not null)
+            {
+                await Uplink!.WaitToSendAsync(place, part.Length, cancellationToken);
+            }
+
+            await send(part);
+            isStored = true;
+            part.Recycle();
+        }
+        finally
+        {
+            Leave(place, isStored);
+        }
+    }
+
+    private void Leave(UplinkQueue.Place? place, bool isStored)
+    {
+        if (place is not null)
+        {
+            Uplink!.Leave(place, isStored);
+        }
+    }
+
     /// <summary>Waits for the previous part to finish uploading, then starts the next.</summary>
     private async Task SendAsync(bool isLast, CancellationToken cancellationToken)
     {
-        _upload ??= await calls.RunAsync(token => provider.BeginUploadAsync(_partsTarget, token), cancellationToken);
+        _upload ??= await _data.RunAsync(token => provider.BeginUploadAsync(_partsTarget, token), cancellationToken);
         await _inFlight;
         var upload = _upload;
-        var part = _part;
         var number = ++_parts;
-        _part = new Part();
-        _inFlight = UploadPartAsync();
-
-        async Task UploadPartAsync()
-        {
-            await calls.RunAsync(token => upload.AddAsync(number, part, isLast, token), cancellationToken, part);
-            part.Recycle();
-        }
+        _inFlight = SendPartAsync(
+            part => _data.RunAsync(token => upload.AddAsync(number, part, isLast, token), cancellationToken, part),
+            cancellationToken
+        );
     }
 
     private async Task<string> PublishAsync(CancellationToken cancellationToken)
@@ -148,23 +204,19 @@ internal sealed class BlobUpload(
         {
             if (_upload is null)
             {
-                var version = await calls.RunAsync(
-                    WithoutDuplicates(token => provider.PutAsync(target, _part, token)),
-                    cancellationToken,
-                    _part
-                );
-                _part.Recycle();
+                var version = "";
+                await SendPartAsync(async part => version = await PutAsync(part, cancellationToken), cancellationToken);
                 return version;
             }
 
             await SendAsync(isLast: true, cancellationToken);
             await _inFlight;
-            return await calls.RunAsync(_upload.CompleteAsync, cancellationToken, limit: calls.Timeouts.Copy);
+            return await _data.RunAsync(_upload.CompleteAsync, cancellationToken, limit: calls.Timeouts.Copy);
         }
         catch (ProviderFaultException e) when (e.Attempts > 1)
         {
             if (
-                await calls.RunAsync(token => FindUploadedVersionAsync(UploadTarget, token), cancellationToken)
+                await _data.RunAsync(token => FindUploadedVersionAsync(UploadTarget, token), cancellationToken)
                 is not { } version
             )
             {
@@ -174,6 +226,9 @@ internal sealed class BlobUpload(
             return version;
         }
     }
+
+    private Task<string> PutAsync(Part part, CancellationToken cancellationToken) =>
+        _data.RunAsync(WithoutDuplicates(token => provider.PutAsync(target, part, token)), cancellationToken, part);
 
     /// <summary>Copies the staging object to the target, then deletes the staging object. Returns the object that holds the blob.</summary>
     private async Task<ObjectName> MoveToTargetAsync(ObjectName staged, CancellationToken cancellationToken)
@@ -248,7 +303,7 @@ internal sealed class BlobUpload(
         {
             if (_upload is not null)
             {
-                await calls.RunAsync(_upload.AbortAsync, CancellationToken.None, attempts: 1);
+                await Abandoned.AbortAsync(_upload);
             }
 
             foreach (var written in new[] { target, UploadTarget }.Distinct())

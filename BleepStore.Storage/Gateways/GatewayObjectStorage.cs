@@ -21,8 +21,13 @@ public sealed class GatewayObjectStorage : IObjectStorage
     private static readonly TimeSpan MaxUploadAge = TimeSpan.FromDays(2);
 
     private readonly IBlobProvider _provider;
-    private readonly ProviderRetryPolicy _calls;
+    private readonly ProviderCalls _calls;
     private readonly TimeProvider _time;
+    private readonly ProviderOwnerFile _ownerFile;
+    private readonly AbandonedUploads _abandoned;
+
+    // Uses the system's clock, because it divides the time of a real link.
+    private readonly UplinkQueue _uplink = new(TimeProvider.System);
     private StoreIdentity? _identity;
 
     private GatewayObjectStorage(
@@ -35,8 +40,9 @@ public sealed class GatewayObjectStorage : IObjectStorage
         Naming = naming;
         _time = time ?? TimeProvider.System;
         _provider = provider;
-        _calls = new ProviderRetryPolicy(provider, timeouts ?? new ProviderTimeouts(), _time);
-        OwnerFile = new ProviderOwnerFile(provider, _calls, isVersioned: naming == ObjectNaming.Key);
+        _calls = new ProviderCalls(provider, timeouts ?? new ProviderTimeouts(), _time);
+        _abandoned = new AbandonedUploads(_calls);
+        _ownerFile = new ProviderOwnerFile(provider, _calls, isVersioned: naming == ObjectNaming.Key);
     }
 
     /// <inheritdoc/>
@@ -60,7 +66,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
     /// </summary>
     public uint HighestBoot => _identity?.HighestBoot ?? 0;
 
-    internal IOwnerFile OwnerFile { get; }
+    internal IOwnerFile OwnerFile => _ownerFile;
 
     /// <summary>Opens the backend and reads <c>store.json</c>. Takes ownership of the provider.</summary>
     /// <exception cref="StorageUnavailableException">The provider is unreachable or rejected the request.</exception>
@@ -157,10 +163,13 @@ public sealed class GatewayObjectStorage : IObjectStorage
         cancellationToken.ThrowIfCancellationRequested();
         var target = TargetOf(address) with { IsReadBack = address.IsReadBack };
         BlobEncoder encoder = target.Blob is null ? new FramedEncoder(address.Id) : new PlainEncoder();
-        var written = await new BlobUpload(_provider, _calls, target, encoder, length).RunAsync(
-            content,
-            cancellationToken
-        );
+        var upload = new BlobUpload(_provider, _calls, target, encoder, length)
+        {
+            Uplink = _calls.Timeouts.IsMonitored && BackgroundCopy.Current is null ? _uplink : null,
+            Abandoned = _abandoned,
+        };
+        var written = await upload.RunAsync(content, cancellationToken);
+        _ = _abandoned.RetryAsync();
         return Describe(address.Id, written.Length, written.Object, encoder.Format);
     }
 
@@ -224,7 +233,8 @@ public sealed class GatewayObjectStorage : IObjectStorage
         {
             await _calls.RunAsync(
                 token => _provider.DeleteAsync(ObjectLocator.Of(blob).Object, token),
-                cancellationToken
+                cancellationToken,
+                mayRetry: _ownerFile.ConfirmAsync
             );
         }
         catch (ProviderFaultException e) when (e.Kind == FaultKind.NotFound) { }

@@ -1,10 +1,34 @@
 namespace BleepStore.Storage.Gateways;
 
 /// <summary>Reads and writes <c>owner.json</c> at a storage provider. The file records which metadata database owns the blobs.</summary>
-internal sealed class ProviderOwnerFile(IBlobProvider provider, ProviderRetryPolicy calls, bool isVersioned)
-    : IOwnerFile
+internal sealed class ProviderOwnerFile(IBlobProvider provider, ProviderCalls calls, bool isVersioned) : IOwnerFile
 {
+    private readonly Lock _lock = new();
     private string _lastVersion = "";
+    private Func<CancellationToken, ValueTask<bool>> _isOwned = static _ => ValueTask.FromResult(true);
+    private Task<bool>? _check;
+
+    public void GuardRetries(Func<CancellationToken, ValueTask<bool>> isOwned) => _isOwned = isOwned;
+
+    /// <summary>Returns false if the store has lost the location, or cannot tell. The deletions that fail together share one check.</summary>
+    public async Task<bool> ConfirmAsync(CancellationToken cancellationToken)
+    {
+        Task<bool> check;
+        lock (_lock)
+        {
+            check = _check is { IsCompleted: false } ? _check : _isOwned(CancellationToken.None).AsTask();
+            _check = check;
+        }
+
+        try
+        {
+            return await check.WaitAsync(cancellationToken);
+        }
+        catch (Exception) when (!cancellationToken.IsCancellationRequested)
+        {
+            return false;
+        }
+    }
 
     public async ValueTask<byte[]?> ReadAsync(CancellationToken cancellationToken) =>
         await calls.ReadSmallObjectAsync(IOwnerFile.Name, IOwnerFile.MaximumBytes, cancellationToken);

@@ -8,8 +8,10 @@ namespace BleepStore.Storage.Gateways;
 /// </summary>
 internal sealed class ProviderReadStream : ReadOnlyStream
 {
+    private const int ProgressBytes = 32 << 10;
+
     private readonly IBlobProvider _provider;
-    private readonly ProviderRetryPolicy _calls;
+    private readonly ProviderCalls _calls;
     private readonly StoredBlob _blob;
     private readonly ObjectName _name;
     private readonly BlobFormat _format;
@@ -21,7 +23,7 @@ internal sealed class ProviderReadStream : ReadOnlyStream
 
     private ProviderReadStream(
         IBlobProvider provider,
-        ProviderRetryPolicy calls,
+        ProviderCalls calls,
         StoredBlob blob,
         ObjectLocator locator,
         long offset,
@@ -40,7 +42,7 @@ internal sealed class ProviderReadStream : ReadOnlyStream
     /// <summary>Opens a nonempty range and verifies its first frame. Returns null if the blob does not exist.</summary>
     public static async ValueTask<Stream?> OpenAsync(
         IBlobProvider provider,
-        ProviderRetryPolicy calls,
+        ProviderCalls calls,
         StoredBlob blob,
         ObjectLocator locator,
         long offset,
@@ -104,13 +106,15 @@ internal sealed class ProviderReadStream : ReadOnlyStream
         var length = (int)Math.Min(_format.DataSize, _blob.Length - (number * _format.DataSize)) + _format.ChecksumSize;
         _number = -1;
         _frame ??= ArrayPool<byte>.Shared.Rent(_format.StoredChunkSize);
-        for (
-            var attempt = 1;
-            !await TryReadAsync(number, _frame.AsMemory(0, length), attempt, cancellationToken);
-            attempt++
-        )
+        var calls = _calls.ForData;
+        var retry = calls.BeginRetry();
+        while (await TryReadAsync(number, _frame.AsMemory(0, length), cancellationToken) is { } failure)
         {
-            await _calls.BackOffAsync(attempt, cancellationToken);
+            if (!await calls.WaitAsync(retry, FaultKind.Transient, failure, cancellationToken))
+            {
+                var fault = new ProviderFault(FaultKind.Transient, $"the download of {_name} was interrupted");
+                throw calls.ToException(fault, retry.Failures, failure);
+            }
         }
 
         if (!_format.IsValid(number, _frame.AsSpan(0, length)))
@@ -121,22 +125,30 @@ internal sealed class ProviderReadStream : ReadOnlyStream
         _number = number;
     }
 
-    private async ValueTask<bool> TryReadAsync(
+    /// <summary>Returns the error that interrupted the download, or null if the frame is complete.</summary>
+    private async ValueTask<Exception?> TryReadAsync(
         long number,
         Memory<byte> frame,
-        int attempt,
         CancellationToken cancellationToken
     )
     {
         _content ??= await ConnectAsync(number * _format.StoredChunkSize, cancellationToken);
-        using var stall = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        stall.CancelAfter(_calls.Timeouts.Idle);
+        var calls = _calls.ForData;
+        using var stall = calls.StartStallTimer(cancellationToken);
         try
         {
-            var read = _content.Stream.ReadExactlyAsync(frame, stall.Token).AsTask();
-            await _calls.CancelIfSilentAsync(read, stall);
-            await read;
-            return true;
+            // On a slow line, a whole frame can take longer than a stall.
+            for (var rest = frame; !rest.IsEmpty; stall.Restart())
+            {
+                var read = _content
+                    .Stream.ReadAtLeastAsync(rest, Math.Min(rest.Length, ProgressBytes), cancellationToken: stall.Token)
+                    .AsTask();
+                await calls.CancelIfSilentAsync(read, stall);
+                var count = await read;
+                rest = rest[count..];
+            }
+
+            return null;
         }
         catch (Exception e)
         {
@@ -147,13 +159,7 @@ internal sealed class ProviderReadStream : ReadOnlyStream
                 throw new BlobCorruptException(_blob.Id, $"object {_name} is truncated");
             }
 
-            return attempt < _calls.Timeouts.Attempts
-                ? false
-                : throw _calls.ToException(
-                    new ProviderFault(FaultKind.Transient, $"the download of {_name} was interrupted"),
-                    attempt,
-                    e
-                );
+            return e;
         }
     }
 
@@ -163,7 +169,7 @@ internal sealed class ProviderReadStream : ReadOnlyStream
         var to = Math.Min((lastFrame + 1) * _format.StoredChunkSize, _format.StoredLength(_blob.Length));
         try
         {
-            var content = await _calls.RunAsync(
+            var content = await _calls.ForData.RunAsync(
                 token => _provider.GetAsync(_name, from, to - from, token),
                 cancellationToken
             );

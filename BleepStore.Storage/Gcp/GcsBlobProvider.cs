@@ -14,7 +14,7 @@ namespace BleepStore.Storage.Gcp;
 /// The SDK's higher-level APIs are unsuitable: the download API writes to a stream instead of returning one, and the upload API reads ahead
 /// in its source stream.
 /// </summary>
-/// <param name="service">A client with retries disabled, because <see cref="ProviderRetryPolicy"/> handles retries. This instance takes
+/// <param name="service">A client with retries disabled, because <see cref="ProviderCalls"/> handles retries. This instance takes
 /// ownership of the client.</param>
 internal sealed class GcsBlobProvider(StorageService service, string bucket, string prefix) : IBlobProvider
 {

@@ -1,3 +1,4 @@
+using System.Net;
 using BleepStore.Storage.Gateways;
 using Google.Apis.Http;
 using Google.Apis.Services;
@@ -62,6 +63,7 @@ public static class GcsObjectStorage
             {
                 ApplicationName = "BleepStore",
                 BaseUri = endpointUrl is null ? null : endpointUrl.TrimEnd('/') + "/storage/v1/",
+                HttpClientFactory = new TransferClientFactory(),
                 HttpClientInitializer = credential,
                 // The storage backend handles timeouts and retries.
                 DefaultExponentialBackOffPolicy = ExponentialBackOffPolicy.None,
@@ -70,5 +72,13 @@ public static class GcsObjectStorage
 #pragma warning restore CA2000
         service.HttpClient.Timeout = Timeout.InfiniteTimeSpan;
         return new GcsBlobProvider(service, bucket, prefix) { Classes = classes, Secret = secret };
+    }
+
+    private sealed class TransferClientFactory : HttpClientFactory
+    {
+        protected override HttpMessageHandler CreateHandler(CreateHttpClientArgs args) =>
+            new TransferHandler(TimeProvider.System, static handler =>
+                handler.AutomaticDecompression = DecompressionMethods.GZip
+            );
     }
 }

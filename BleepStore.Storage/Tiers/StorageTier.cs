@@ -99,6 +99,17 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
         _ = RequireChangeable(IsOwned);
     }
 
+    /// <summary>Checks that the tier is still ours, even if the latest check found an outage.</summary>
+    /// <exception cref="StorageUnavailableException">It may not be.</exception>
+    public async ValueTask ConfirmOwnershipAsync(CancellationToken cancellationToken)
+    {
+        await CheckAsync(cancellationToken);
+        if (!IsOwned)
+        {
+            throw Unavailable();
+        }
+    }
+
     public async ValueTask<StoredBlob> WriteAsync(
         BlobAddress address,
         Stream content,
@@ -133,7 +144,7 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
     )
     {
         var verdict = _verdict;
-        if (!verdict.IsUnreachable && !ReferenceEquals(verdict, Unchecked))
+        if (BackgroundCopy.Current is not null || (!verdict.IsUnreachable && !ReferenceEquals(verdict, Unchecked)))
         {
             return await OpenBlobAsync(blob, offset, length, cancellationToken);
         }
@@ -219,11 +230,7 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
         }
 
         // An unmounted disk looks empty.
-        await CheckAsync(cancellationToken);
-        if (!IsOwned)
-        {
-            throw Unavailable();
-        }
+        await ConfirmOwnershipAsync(cancellationToken);
     }
 
     public async ValueTask RemoveUnfinishedAsync(uint node, uint boot, CancellationToken cancellationToken)

@@ -8,10 +8,10 @@ public abstract class ProviderFaultTests : IAsyncLifetime
 {
     private const int Large = (2 * BlobUpload.DefaultPartSize) + 12_345;
 
+    private static readonly Backoff Quick = new(TimeSpan.FromMilliseconds(5), TimeSpan.FromMilliseconds(40));
     private static readonly ProviderTimeouts Short = new()
     {
-        Attempts = 4,
-        RetryDelay = TimeSpan.FromMilliseconds(5),
+        Requests = TransferLimits.Request with { Attempts = 4, Delays = Quick },
         InFlightGrace = TimeSpan.Zero,
     };
 
@@ -76,6 +76,21 @@ public abstract class ProviderFaultTests : IAsyncLifetime
         }
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_deletion_is_repeated_only_if_no_other_store_has_claimed_the_location(bool isOwned)
+    {
+        var blob = await WriteAsync(1000);
+        _storage.OwnerFile.GuardRetries(_ => ValueTask.FromResult(isOwned));
+        _proxy.BeBusy(1);
+
+        var deletion = _storage.DeleteAsync(blob, Token).AsTask();
+
+        await (isOwned ? deletion : Should.ThrowAsync<StorageUnavailableException>(deletion));
+        (await CountAsync()).ShouldBe(isOwned ? 0 : 1);
+    }
+
     [Fact]
     public async Task An_interrupted_download_resumes_at_its_offset()
     {
@@ -99,7 +114,7 @@ public abstract class ProviderFaultTests : IAsyncLifetime
             Token,
             Short with
             {
-                Throttling = TimeSpan.FromMilliseconds(40),
+                Requests = Short.Requests with { Throttling = TimeSpan.FromMilliseconds(40) },
             }
         );
         var blob = await WriteAsync(100_000);
@@ -133,7 +148,7 @@ public abstract class ProviderFaultTests : IAsyncLifetime
         {
             BeforeRead = (position, _) =>
             {
-                _proxy.Mode = position > Large / 2 ? ProviderFaultMode.Away : ProviderFaultMode.None;
+                _proxy.Mode = position > Large * 3 / 4 ? ProviderFaultMode.Away : ProviderFaultMode.None;
                 return ValueTask.CompletedTask;
             },
         };
@@ -143,18 +158,21 @@ public abstract class ProviderFaultTests : IAsyncLifetime
 
         _proxy.Mode = ProviderFaultMode.None;
         (await CountAsync()).ShouldBe(0);
+
+        // The next write has the failed upload aborted.
+        await WriteAsync(1000);
+        await TestTimeout.UntilAsync(async () => await CountUploadsAsync() == 0);
     }
 
     [Fact]
     public async Task Requests_to_an_unresponsive_provider_time_out()
     {
         var blob = await WriteAsync(100_000);
-        var calls = new ProviderRetryPolicy(
+        var calls = new ProviderCalls(
             _provider,
             Short with
             {
-                Attempts = 2,
-                Idle = TimeSpan.FromMilliseconds(200),
+                Requests = Short.Requests with { Attempts = 2, Stall = TimeSpan.FromMilliseconds(200) },
             },
             TimeProvider.System
         );
@@ -164,10 +182,10 @@ public abstract class ProviderFaultTests : IAsyncLifetime
         );
         var id = _ids.Next();
         await Should.ThrowAsync<StorageUnavailableException>(async () =>
-            await new BlobUpload(_provider, calls, new NewObject(id.ToString()), new FramedEncoder(id), Large).RunAsync(
-                new TestSource(Large),
-                Token
-            )
+            await new BlobUpload(_provider, calls, new NewObject(id.ToString()), new FramedEncoder(id), Large)
+            {
+                Abandoned = new(calls),
+            }.RunAsync(new TestSource(Large), Token)
         );
 
         _proxy.Mode = ProviderFaultMode.None;
@@ -182,7 +200,7 @@ public abstract class ProviderFaultTests : IAsyncLifetime
 
         // On this clock, the timeouts never fire.
         var time = new FastForwardTimeProvider();
-        var calls = new ProviderRetryPolicy(_provider, new ProviderTimeouts(), time);
+        var calls = new ProviderCalls(_provider, new ProviderTimeouts(), time);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(Token);
         stop.CancelAfter(TestTimeout.Limit);
         _proxy.Mode = ProviderFaultMode.Silent;
@@ -208,12 +226,11 @@ public abstract class ProviderFaultTests : IAsyncLifetime
             Token
         );
         await using var provider = Connect(proxy.Endpoint, prefix);
-        var calls = new ProviderRetryPolicy(
+        var calls = new ProviderCalls(
             provider,
             Short with
             {
-                Attempts = 1,
-                Idle = TimeSpan.FromMilliseconds(500),
+                Requests = Short.Requests with { Attempts = 1, Stall = TimeSpan.FromMilliseconds(500) },
             },
             TimeProvider.System
         );
@@ -259,6 +276,19 @@ public abstract class ProviderFaultTests : IAsyncLifetime
         var bytes = new byte[blob.Length];
         await stream!.ReadExactlyAsync(bytes, Token);
         bytes.AsSpan().SequenceEqual(TestBytes.Make(blob.Length)).ShouldBeTrue();
+    }
+
+    private async Task<int> CountUploadsAsync()
+    {
+        var count = 0;
+        await _provider.AbortUploadsAsync(CountAndKeep, next: null, Token);
+        return count;
+
+        bool CountAndKeep(string name, DateTimeOffset? initiated)
+        {
+            count++;
+            return false;
+        }
     }
 
     private async Task<int> CountAsync()

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using Amazon.Runtime;
 using Amazon.S3;
 using BleepStore.Storage;
 using BleepStore.Storage.Aws;
@@ -38,6 +39,40 @@ public sealed class ProviderRetryPolicyTests
         _time.Delays.Count.ShouldBe(retries);
     }
 
+    [Theory]
+    [InlineData(500, 60)]
+    [InlineData(404, 10)]
+    public async Task A_background_copy_is_retried_without_limit_only_while_the_whole_provider_fails(
+        int probeStatus,
+        int expectedAttempts
+    )
+    {
+        await using var receiver = await HttpReceiver.StartAsync(context =>
+        {
+            context.Response.StatusCode = probeStatus;
+            return Task.CompletedTask;
+        });
+        var access = new S3Access(receiver.Urls.First(), "us-east-1", new BasicAWSCredentials("key", "secret"));
+        await using var provider = new S3BlobProvider(
+            access.Connect(TestTimeout.Limit, retries: 0, usePathStyle: true),
+            "bucket",
+            ""
+        );
+        var copy = BackgroundCopy.Begin();
+        var calls = new ProviderCalls(provider, new ProviderTimeouts(), _time).ForData;
+        var attempts = 0;
+
+        await calls
+            .RunAsync(
+                _ => ++attempts < 60 ? Task.FromException(new HttpRequestException()) : Task.CompletedTask,
+                TestContext.Current.CancellationToken
+            )
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+
+        attempts.ShouldBe(expectedAttempts);
+        copy.WasInterrupted.ShouldBeTrue();
+    }
+
     [Fact]
     public async Task A_reload_just_before_the_SDK_signs_a_request_does_not_change_its_key()
     {
@@ -61,7 +96,7 @@ public sealed class ProviderRetryPolicyTests
         {
             Secret = secret,
         };
-        var policy = new ProviderRetryPolicy(provider, new ProviderTimeouts(), new FakeTimeProvider());
+        var policy = new ProviderCalls(provider, new ProviderTimeouts(), new FakeTimeProvider());
 
         await policy.RunAsync(
             token =>
@@ -79,11 +114,7 @@ public sealed class ProviderRetryPolicyTests
     private Task<StorageUnavailableException> FailAsync(HttpStatusCode status, string code, int? attempts = null)
     {
         // The provider only classifies errors here, so it needs no client.
-        var policy = new ProviderRetryPolicy(
-            new S3BlobProvider(client: null!, "bucket", ""),
-            new ProviderTimeouts(),
-            _time
-        );
+        var policy = new ProviderCalls(new S3BlobProvider(client: null!, "bucket", ""), new ProviderTimeouts(), _time);
         return Should.ThrowAsync<StorageUnavailableException>(() =>
             policy.RunAsync(
                 _ => Task.FromException(new AmazonS3Exception(code) { StatusCode = status, ErrorCode = code }),

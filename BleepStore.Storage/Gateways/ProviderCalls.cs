@@ -1,25 +1,20 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace BleepStore.Storage.Gateways;
 
 /// <summary>Timeout and retry settings for provider requests.</summary>
 internal sealed record ProviderTimeouts
 {
-    /// <summary>The maximum number of attempts per request, not counting throttled attempts.</summary>
-    public int Attempts { get; init; } = 5;
+    /// <summary>The limits of every request outside a <see cref="BackgroundCopy"/>.</summary>
+    public TransferLimits Requests { get; init; } = TransferLimits.Request;
 
-    /// <summary>The initial retry delay. It doubles with each attempt and is randomly shortened by up to 50%.</summary>
-    public TimeSpan RetryDelay { get; init; } = TimeSpan.FromMilliseconds(200);
-
-    /// <summary>The upper limit of the retry delay.</summary>
-    public TimeSpan MaxRetryDelay { get; init; } = TimeSpan.FromSeconds(5);
-
-    /// <summary>
-    /// How long a throttled request is retried. Providers throttle while they scale up, and scaling takes longer than a few quick
-    /// attempts.
-    /// </summary>
-    public TimeSpan Throttling { get; init; } = TimeSpan.FromMinutes(1);
-
-    /// <summary>A request times out when no data is sent or received for this long.</summary>
-    public TimeSpan Idle { get; init; } = TimeSpan.FromSeconds(15);
+    /// <summary>The limits within a <see cref="BackgroundCopy"/>. A provider can throttle one object forever, which must not hold up a job.</summary>
+    public TransferLimits Background { get; init; } =
+        TransferLimits.Background with
+        {
+            Attempts = 10,
+            Throttling = TimeSpan.FromMinutes(10),
+        };
 
     /// <summary>The timeout for a server-side copy, which sends no data until it completes.</summary>
     public TimeSpan Copy { get; init; } = TimeSpan.FromMinutes(5);
@@ -27,27 +22,42 @@ internal sealed record ProviderTimeouts
     /// <summary>How long to wait after a restart for the previous server process's last requests to reach the provider.</summary>
     public TimeSpan InFlightGrace { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>The total time after which a transient failure is no longer retried.</summary>
-    public TimeSpan Total { get; init; } = TimeSpan.FromSeconds(40);
-
     /// <summary>True to fail requests early when a <see cref="ProviderMonitor"/> finds the provider silent. False for a local provider.</summary>
     public bool IsMonitored { get; init; } = true;
 }
 
-/// <summary>Runs provider requests with timeouts and retries, and translates failures to storage exceptions.</summary>
-internal sealed class ProviderRetryPolicy(IBlobProvider provider, ProviderTimeouts timeouts, TimeProvider time)
+/// <summary>Runs provider requests under the <see cref="TransferPolicy"/>, and translates failures to storage exceptions.</summary>
+/// <param name="isBackground">True to wait out outages.</param>
+[SuppressMessage("Design", "CA1001", Justification = "The semaphore never allocates a wait handle.")]
+internal sealed class ProviderCalls(
+    IBlobProvider provider,
+    ProviderTimeouts timeouts,
+    TimeProvider time,
+    bool isBackground = false
+)
 {
-    private readonly ProviderMonitor? _monitor = timeouts.IsMonitored
-        ? new(() => ProbeAsync(provider, timeouts.Idle, time), time)
-        : null;
+    private const int AttemptsInParallel = 2;
+
+    private readonly SemaphoreSlim _retries = new(1);
+    private readonly TransferPolicy _policy = new(isBackground ? timeouts.Background : timeouts.Requests, time);
+    private readonly ProviderMonitor? _monitor =
+        timeouts.IsMonitored && !isBackground
+            ? new(() => ProbeAsync(provider, timeouts.Requests.Stall, time, CancellationToken.None), time)
+            : null;
+    private readonly ProviderCalls? _background =
+        timeouts.IsMonitored && !isBackground ? new(provider, timeouts, time, isBackground: true) : null;
 
     public ProviderTimeouts Timeouts => timeouts;
+
+    /// <summary>The instance for a blob's data in the current flow. Deletions and ownership tokens must never wait out an outage.</summary>
+    public ProviderCalls ForData => BackgroundCopy.Current is null ? this : _background ?? this;
 
     /// <summary>Runs a request, retrying transient failures.</summary>
     /// <param name="request">Makes one attempt.</param>
     /// <param name="body">The request body, which is rewound for each attempt.</param>
     /// <param name="limit">The idle timeout, or null for the default.</param>
     /// <param name="attempts">The maximum number of attempts, or null for the default.</param>
+    /// <param name="mayRetry">Asked just before each repetition.</param>
     /// <exception cref="ProviderFaultException">The object is missing, already exists, or does not contain the range.</exception>
     /// <exception cref="StorageUnavailableException">The provider is unavailable or rejected the request.</exception>
     /// <exception cref="StorageFullException">The provider is out of space.</exception>
@@ -56,56 +66,57 @@ internal sealed class ProviderRetryPolicy(IBlobProvider provider, ProviderTimeou
         CancellationToken cancellationToken,
         Part? body = null,
         TimeSpan? limit = null,
-        int? attempts = null
+        int? attempts = null,
+        Func<CancellationToken, Task<bool>>? mayRetry = null
     )
     {
-        var started = time.GetTimestamp();
-        var failures = 0;
+        var retry = BeginRetry();
+        using var turn = new RetryTurn(_retries);
         for (var attempt = 1; ; attempt++)
         {
-            using var stall = new CancellationTokenSource(limit ?? timeouts.Idle, time);
-            using var linked = CancellationTokenSource.CreateLinkedTokenSource(stall.Token, cancellationToken);
+            // On a line that keeps resetting, parts that share it might never finish between two resets.
+            if (isBackground && body is not null && attempt == AttemptsInParallel + 1)
+            {
+                await turn.TakeAsync(cancellationToken);
+            }
+
+            using var stall = StartStallTimer(cancellationToken, limit);
             if (body is not null)
             {
                 body.Position = 0;
-                body.Progress = () => TryExtend(stall);
+                body.Progress = () =>
+                {
+                    stall.Restart();
+                    retry.OnProgress();
+                };
             }
 
-            ProviderFault fault;
-            Exception cause;
             var isSilent = false;
             try
             {
-                var response = SendAsync(request, body, linked.Token);
+                var response = SendAsync(request, body, stall.Token);
                 isSilent = await CancelIfSilentAsync(response, stall, body);
                 return await response;
             }
             catch (Exception e)
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                cause = e;
-                fault = stall.IsCancellationRequested
-                    ? new(FaultKind.Transient, "the request timed out")
-                    : provider.Classify(e);
-            }
+                var fault = stall.HasExpired ? new(FaultKind.Transient, "the request timed out") : provider.Classify(e);
+                if (fault.Kind != FaultKind.Transient)
+                {
+                    _monitor?.OnResponse();
+                }
 
-            if (fault.Kind != FaultKind.Transient)
-            {
-                _monitor?.OnResponse();
+                if (
+                    isSilent
+                    || attempt >= attempts
+                    || !await WaitAsync(retry, fault.Kind, e, cancellationToken)
+                    || (mayRetry is not null && !await mayRetry(cancellationToken))
+                )
+                {
+                    throw ToException(fault, attempt, e);
+                }
             }
-
-            var canRetry = fault.Kind switch
-            {
-                FaultKind.Throttled => time.GetElapsedTime(started) < timeouts.Throttling,
-                FaultKind.Transient => ++failures < timeouts.Attempts && time.GetElapsedTime(started) < timeouts.Total,
-                _ => false,
-            };
-            if (!canRetry || isSilent || attempt >= attempts)
-            {
-                throw ToException(fault, attempt, cause);
-            }
-
-            await BackOffAsync(attempt, cancellationToken);
         }
     }
 
@@ -115,7 +126,8 @@ internal sealed class ProviderRetryPolicy(IBlobProvider provider, ProviderTimeou
         CancellationToken cancellationToken,
         Part? body = null,
         TimeSpan? limit = null,
-        int? attempts = null
+        int? attempts = null,
+        Func<CancellationToken, Task<bool>>? mayRetry = null
     ) =>
         RunAsync(
             async token =>
@@ -126,18 +138,19 @@ internal sealed class ProviderRetryPolicy(IBlobProvider provider, ProviderTimeou
             cancellationToken,
             body,
             limit,
-            attempts
+            attempts,
+            mayRetry
         );
 
     /// <summary>Waits for a request to end, or cancels it and returns true if the provider responds to nothing.</summary>
     /// <param name="request">The running request.</param>
     /// <param name="stall">Cancels the request.</param>
     /// <param name="body">The request's body.</param>
-    public async ValueTask<bool> CancelIfSilentAsync(Task request, CancellationTokenSource stall, Part? body = null)
+    public async ValueTask<bool> CancelIfSilentAsync(Task request, StallTimer stall, Part? body = null)
     {
         if (_monitor is not null && !await _monitor.WaitAsync(request, body))
         {
-            await stall.CancelAsync();
+            await stall.ExpireAsync();
             return true;
         }
 
@@ -149,14 +162,40 @@ internal sealed class ProviderRetryPolicy(IBlobProvider provider, ProviderTimeou
         return false;
     }
 
-    /// <summary>Waits before the next attempt.</summary>
-    /// <param name="attempt">The number of failed attempts so far.</param>
-    public Task BackOffAsync(int attempt, CancellationToken cancellationToken) =>
-        Task.Delay(
-            new Backoff(timeouts.RetryDelay, timeouts.MaxRetryDelay, Jitter: 0.5).DelayAfter(attempt),
-            time,
-            cancellationToken
-        );
+    public TransferRetry BeginRetry() => _policy.Begin();
+
+    public StallTimer StartStallTimer(CancellationToken cancellationToken, TimeSpan? limit = null) =>
+        new(limit ?? _policy.Limits.Stall, time, cancellationToken);
+
+    /// <inheritdoc cref="TransferRetry.WaitAsync"/>
+    public async ValueTask<bool> WaitAsync(
+        TransferRetry retry,
+        FaultKind kind,
+        Exception cause,
+        CancellationToken cancellationToken
+    )
+    {
+        if (kind is not (FaultKind.Transient or FaultKind.Throttled))
+        {
+            return false;
+        }
+
+        var fault = kind == FaultKind.Throttled ? TransferFault.Throttled : TransferFault.Failed;
+        if (isBackground)
+        {
+            // While the provider responds to other requests, one blob that always fails must not hold up the job.
+            BackgroundCopy.Current?.OnInterrupted();
+            if (
+                fault == TransferFault.Failed
+                && !await ProbeAsync(provider, timeouts.Requests.Stall, time, cancellationToken)
+            )
+            {
+                fault = TransferFault.Unavailable;
+            }
+        }
+
+        return await retry.WaitAsync(fault, cause, cancellationToken);
+    }
 
     /// <summary>Waits long enough for the last requests of an earlier server process to reach the provider.</summary>
     public Task WaitForInFlightRequestsAsync(CancellationToken cancellationToken) =>
@@ -228,9 +267,14 @@ internal sealed class ProviderRetryPolicy(IBlobProvider provider, ProviderTimeou
             },
         };
 
-    private static async Task<bool> ProbeAsync(IBlobProvider provider, TimeSpan timeout, TimeProvider time)
+    private static async Task<bool> ProbeAsync(
+        IBlobProvider provider,
+        TimeSpan timeout,
+        TimeProvider time,
+        CancellationToken cancellationToken
+    )
     {
-        using var limit = new CancellationTokenSource(timeout, time);
+        using var limit = new StallTimer(timeout, time, cancellationToken);
         try
         {
             await provider.FindAsync(IOwnerFile.Name, limit.Token);
@@ -238,7 +282,7 @@ internal sealed class ProviderRetryPolicy(IBlobProvider provider, ProviderTimeou
         }
         catch (Exception e)
         {
-            return !limit.IsCancellationRequested && provider.Classify(e).Kind != FaultKind.Transient;
+            return !limit.Token.IsCancellationRequested && provider.Classify(e).Kind != FaultKind.Transient;
         }
     }
 
@@ -263,15 +307,23 @@ internal sealed class ProviderRetryPolicy(IBlobProvider provider, ProviderTimeou
         }
     }
 
-    // Restarts the idle timeout. The token source may already be disposed, because the SDK can keep reading the body of an abandoned
-    // attempt.
-    private void TryExtend(CancellationTokenSource stall)
+    private sealed class RetryTurn(SemaphoreSlim turns) : IDisposable
     {
-        try
+        private bool _isTaken;
+
+        public async Task TakeAsync(CancellationToken cancellationToken)
         {
-            stall.CancelAfter(timeouts.Idle);
+            await turns.WaitAsync(cancellationToken);
+            _isTaken = true;
         }
-        catch (ObjectDisposedException) { }
+
+        public void Dispose()
+        {
+            if (_isTaken)
+            {
+                turns.Release();
+            }
+        }
     }
 }
 
