@@ -27,6 +27,7 @@ public sealed class BucketKeyTests
         await server.SendAsync("PUT", "/app", headers: ("x-amz-bucket-object-lock-enabled", "true"));
         var stored = await server.SendAsync("PUT", "/app/team/a", "x", headers: ("x-amz-tagging", "a=b"));
         var version = $"/app/team/a?versionId={stored.Header("x-amz-version-id")}";
+        await server.SendAsync("PUT", "/app/team/a", "newer");
         string[] limit = prefix.Length == 0 ? [] : ["--prefix", prefix];
         var (exitCode, output) = await server.RunCommandAsync([
             "bucket",
@@ -55,10 +56,11 @@ public sealed class BucketKeyTests
             await ExpectAsync(true, "GET", target + "acl");
             await ExpectAsync(true, "GET", target + "attributes", ("x-amz-object-attributes", "ETag"));
             await ExpectAsync(true, "GET", target + "tagging");
-            await ExpectAsync(writes, "DELETE", target + "tagging");
             await ExpectAsync(false, "PUT", target + "acl", ("x-amz-acl", "public-read"));
         }
 
+        await ExpectAsync(writes, "DELETE", "/app/team/a?tagging");
+        await ExpectAsync(false, "DELETE", version + "&tagging");
         await ExpectAsync(false, "DELETE", version);
         await ExpectAsync(false, "PUT", "/app/team/a", ("x-amz-acl", "public-read"));
         await ExpectAsync(false, "PUT", "/app/team/a", ("x-amz-grant-read", $"uri={Everyone}"));

@@ -32,7 +32,11 @@ internal sealed class TestIamArchive
         await using var errors = new StringWriter();
         var exitCode = await CommandLineApp.RunAsync(
             ["import", "iam", path, "--url", server.AdminEndpoint!.ToString(), .. options],
-            new Dictionary<string, string>(StringComparer.Ordinal),
+            new Dictionary<string, string>(StringComparer.Ordinal)
+            {
+                ["BLEEPSTORE__AUTH__ACCESS_KEY"] = server.AccessKey,
+                ["BLEEPSTORE__AUTH__SECRET_KEY"] = server.SecretKey,
+            },
             output,
             errors
         );

@@ -25,7 +25,7 @@ internal static class BucketKeyPolicy
         ]
     );
 
-    // rclone calls CreateBucket before it uploads.
+    // rclone calls CreateBucket before it uploads. The tags of old versions stay read-only, because a lifecycle rule can delete by tag.
     private static readonly Actions Writing = new(
         [.. Reading.Bucket, "s3:CreateBucket"],
         [.. Reading.Listing, "s3:ListBucketMultipartUploads"],
@@ -33,9 +33,7 @@ internal static class BucketKeyPolicy
             .. Reading.Objects,
             "s3:PutObject",
             "s3:PutObjectTagging",
-            "s3:PutObjectVersionTagging",
             "s3:DeleteObjectTagging",
-            "s3:DeleteObjectVersionTagging",
             "s3:RestoreObject",
             "s3:DeleteObject",
             "s3:AbortMultipartUpload",

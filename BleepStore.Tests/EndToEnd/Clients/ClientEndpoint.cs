@@ -48,21 +48,16 @@ internal sealed class ClientEndpoint : IAsyncDisposable
             );
         }
 
-        var options = new ServerProcessOptions();
+        var environment = new Dictionary<string, string?> { ["BLEEPSTORE__SERVER__ADMIN_PORT"] = "0" };
         string? certificate = null;
         if (overTls)
         {
             (certificate, var key) = SelfSignedCertificate.Create(workDirectory, TimeProvider.System);
-            options = options with
-            {
-                Environment = new Dictionary<string, string?>
-                {
-                    ["BLEEPSTORE__SERVER__TLS__CERT"] = certificate,
-                    ["BLEEPSTORE__SERVER__TLS__KEY"] = key,
-                },
-            };
+            environment["BLEEPSTORE__SERVER__TLS__CERT"] = certificate;
+            environment["BLEEPSTORE__SERVER__TLS__KEY"] = key;
         }
 
+        var options = new ServerProcessOptions { Environment = environment };
         var server = await ServerProcess.StartAsync(options, cancellationToken);
         return new ClientEndpoint(server, server.S3Url, ServerProcess.AccessKey, ServerProcess.SecretKey, certificate);
     }

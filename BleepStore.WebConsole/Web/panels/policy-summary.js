@@ -19,8 +19,6 @@ const DEEDS = {
   's3:GetObjectTagging': 'read the tags of files',
   's3:DeleteObjectTagging': 'untag files',
   's3:GetObjectVersionTagging': 'read the tags of versions',
-  's3:PutObjectVersionTagging': 'tag versions',
-  's3:DeleteObjectVersionTagging': 'untag versions',
   's3:GetObjectAcl': 'read the ACLs of files',
   's3:GetObjectVersionAcl': 'read the ACLs of versions',
   's3:GetObjectAttributes': 'read the attributes of files',
