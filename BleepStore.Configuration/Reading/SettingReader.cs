@@ -47,7 +47,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     /// <summary>The settings read so far that came from files.</summary>
     public SecretFiles Secrets { get; } = new();
 
-    /// <summary>Every key read so far, with list indexes replaced by <c>*</c>.</summary>
+    /// <summary>Every key read so far, with list indexes replaced by <c>*</c>. An ignored key keeps its index.</summary>
     public IReadOnlyCollection<string> Known => _known;
 
     public IReadOnlyList<string> Errors => _errors;
@@ -418,6 +418,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
         {
             if (
                 _known.Contains(Pattern(leaf))
+                || _known.Contains(leaf)
                 || _ignoredSections.Exists(section => leaf.StartsWith(section, StringComparison.Ordinal))
             )
             {

@@ -100,6 +100,7 @@ internal sealed record TierOptions(TierDefinition Definition, StorageOptions Sto
             settings.WarnUnused($"{key}.{other}", $"the tier's backend is {kind}");
         }
 
+        settings.WarnUnused($"{key}.gcp.project", "the bucket name identifies the bucket in any project");
         return name.Length == 0 || kind.Length == 0 || (kind == "local" && directory.Length == 0)
             ? null
             : new TierOptions(new TierDefinition(name, [.. classes], kind, storage.Location), storage);

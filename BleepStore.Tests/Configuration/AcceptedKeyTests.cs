@@ -62,6 +62,10 @@ public sealed class AcceptedKeyTests
         "observability: {metrics: false, metrics_public: true}\nlifecycle: {enabled: false, day: 1s}",
         "lifecycle.day observability.metrics_public"
     )]
+    [InlineData(
+        "storage: {tiers: [{name: cold, backend: gcp, gcp: {bucket: a, project: hush}}]}",
+        "storage.tiers.0.gcp.project"
+    )]
     public void Each_key_without_an_effect_gets_one_warning_without_its_value(string yaml, string keys)
     {
         var warnings = Load(yaml).KeyWarnings;

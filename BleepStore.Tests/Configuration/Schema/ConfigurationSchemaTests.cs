@@ -41,16 +41,17 @@ public sealed class ConfigurationSchemaTests(ConfigurationSchemaTests.Generated 
     [Fact]
     public void The_examples_of_the_manual_are_valid()
     {
-        // The YAML on these pages holds the values of the Helm chart.
-        string[] chartPages = ["helm.md", "kubernetes.md"];
+        // The YAML on these pages configures the Helm chart or other products.
+        string[] otherPages = ["helm.md", "kubernetes.md", "recipes.md"];
         var examples = RepositoryFiles
             .Find(".md", "docs")
-            .Where(path => !chartPages.Contains(Path.GetFileName(path)))
+            .Where(path => !otherPages.Contains(Path.GetFileName(path)))
             .SelectMany(
                 path => File.ReadAllText(path).Split("```yaml").Skip(1),
                 (path, rest) => (Path: path, Json: ToJson(rest.Split("```")[0]))
             )
             .Where(example => example.Json is JsonObject root && generated.Schema.Properties.Keys.Any(root.ContainsKey))
+            .Where(example => example.Json!["apiVersion"] is null)
             .ToList();
 
         examples.Count.ShouldBeGreaterThan(20);

@@ -72,7 +72,9 @@ internal sealed class SettingSurvey : ISettingObserver
                 // The values are invalid, but the loader reads every key before it reports them.
             }
 
-            Keys.UnionWith(settings.Known);
+            // The path of a Vault credential counts as a secret, which gives it a useless second file form.
+            var known = settings.Known.Where(key => !key.EndsWith("_file_file", StringComparison.Ordinal));
+            Keys.UnionWith(known.Select(SettingReader.Pattern));
             _sections.UnionWith(
                 settings.Known.Where(key => key.EndsWith('*')).Select(key => key[..^2].Replace('*', '0'))
             );
