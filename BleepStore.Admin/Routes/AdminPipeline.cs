@@ -12,6 +12,9 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace BleepStore.Admin.Routes;
 
+/// <summary>Lets tests compare each response with its definition. In production, a mismatch must not fail a change that has been made.</summary>
+internal delegate void AdminResponseCheck(AdminRoute route, AdminResponse response);
+
 /// <summary>Parses, authenticates and routes admin requests, then writes the response. Unauthenticated callers cannot discover routes.</summary>
 internal sealed partial class AdminPipeline(
     S3RequestParser parser,
@@ -21,7 +24,8 @@ internal sealed partial class AdminPipeline(
     AuditLog audit,
     RequestAdmission admission,
     TimeProvider time,
-    ILogger<AdminPipeline> logger
+    ILogger<AdminPipeline> logger,
+    AdminResponseCheck? checkResponse = null
 )
 {
     public const string DeniedMessage = "Access denied.";
@@ -154,11 +158,7 @@ internal sealed partial class AdminPipeline(
         };
         await DryRunGuard.CheckAsync(chosen, incoming.Query, request, cancellationToken);
         var result = await handler(request, cancellationToken);
-        if (!chosen.Describes(result))
-        {
-            throw new InvalidOperationException($"The response of {chosen.Name} does not match its definition.");
-        }
-
+        checkResponse?.Invoke(chosen, result);
         if (incoming.Method != HttpMethods.Get)
         {
             var caller = LogText.Escape(record.AccessKey ?? record.Principal, MaxLoggedLength);

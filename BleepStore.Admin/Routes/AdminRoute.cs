@@ -89,19 +89,6 @@ internal abstract class AdminRoute
             ? name
             : throw new InvalidOperationException($"{Name} does not define the parameter {name}.");
 
-    /// <summary>Returns false for a successful response that the definition does not describe.</summary>
-    public bool Describes(AdminResponse response)
-    {
-        if (response.Body is AdminErrorDetail)
-        {
-            return true;
-        }
-
-        var isStream = response.Documents is not null || response.Write is not null;
-        var bodyType = response.Body?.GetType() ?? typeof(NoContent);
-        return Statuses.Contains(response.Status) && isStream == IsStream && (isStream || bodyType == ResponseType);
-    }
-
     /// <summary>Matches a path against the template. <paramref name="argument"/> receives the route parameter, still percent-encoded.</summary>
     public bool Matches(string path, out string? argument)
     {

@@ -183,6 +183,7 @@ public sealed class TestServerOptions
             {
                 // The status must not depend on how full the host's disk is.
                 services.AddSingleton(new LowSpaceLimit(Share: 0));
+                services.AddSingleton(DefinedResponses.Check);
                 ConfigureServices?.Invoke(services);
             },
             ConfigureLogging = logging => logging.SetMinimumLevel(LogLevel.Debug).AddProvider(Log),
