@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using BleepStore.Cli.Printing;
 using BleepStore.S3.Rules.Policies;
 
 namespace BleepStore.Cli.Buckets;
@@ -47,13 +48,13 @@ internal sealed partial record BucketKey(string Name, string Access, string Pref
                 ExpiresAt is { } end ? $" until {Format(end)}" : ""
             )}.
             # The secret is not shown again. To revoke the key, run: bleepstore user delete {User} --force
-            export AWS_ACCESS_KEY_ID={Quote(AccessKey)}
-            export AWS_SECRET_ACCESS_KEY={Quote(SecretKey)}
-            export AWS_ENDPOINT_URL={Quote(Endpoint)}
-            export AWS_REGION={Quote(Region)}
+            export AWS_ACCESS_KEY_ID={ShellText.Quote(AccessKey)}
+            export AWS_SECRET_ACCESS_KEY={ShellText.Quote(SecretKey)}
+            export AWS_ENDPOINT_URL={ShellText.Quote(Endpoint)}
+            export AWS_REGION={ShellText.Quote(Region)}
 
-            # AWS CLI:  aws s3 ls {Quote($"s3://{Name}/{Prefix}")} --endpoint-url "$AWS_ENDPOINT_URL"
-            # rclone:   rclone lsf {Quote(
+            # AWS CLI:  aws s3 ls {ShellText.Quote($"s3://{Name}/{Prefix}")} --endpoint-url "$AWS_ENDPOINT_URL"
+            # rclone:   rclone lsf {ShellText.Quote(
                 $":s3:{Name}/{Prefix}"
             )} --s3-provider Other --s3-env-auth --s3-endpoint "$AWS_ENDPOINT_URL" --s3-region "$AWS_REGION"
             # boto3:    boto3.client("s3", endpoint_url=os.environ["AWS_ENDPOINT_URL"], region_name=os.environ["AWS_REGION"])
@@ -73,11 +74,6 @@ internal sealed partial record BucketKey(string Name, string Access, string Pref
 
     private static string Format(DateTimeOffset time) =>
         time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
-
-    private static string Quote(string value) =>
-        value.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or ':' or '/' or '-' or '_' or '+')
-            ? value
-            : $"'{value.Replace("'", "'\\''", StringComparison.Ordinal)}'";
 
     // In a policy, ${*} stands for a literal asterisk.
     [GeneratedRegex("[*?$]", RegexOptions.None, matchTimeoutMilliseconds: 1000)]
