@@ -74,7 +74,9 @@ public static class BleepStoreBuilderExtensions
         ArgumentNullException.ThrowIfNull(builder);
         if (builder.Resource.HasAdminApi)
         {
-            return builder.WithEndpoint(BleepStoreResource.AdminEndpointName, endpoint => endpoint.Port = port);
+            return builder.WithEndpoint(BleepStoreResource.AdminEndpointName, endpoint =>
+                endpoint.Port = port ?? endpoint.Port
+            );
         }
 
         return builder

@@ -39,7 +39,6 @@ internal static class BleepStoreCommands
             {
                 Description = "Creates a bucket for the root account.",
                 IconName = "FolderAdd",
-                IsHighlighted = true,
                 Arguments =
                 [
                     new()

@@ -60,8 +60,15 @@ internal static class BleepStoreHttps
             )
             .ToList();
         endpoints.ForEach(endpoint => endpoint.UriScheme = "https");
-        if (!certificate.MatchesHostname("127.0.0.1"))
+        if (!certificate.MatchesHostname(endpoints[0].TargetHost))
         {
+            if (!certificate.MatchesHostname("localhost"))
+            {
+                throw new InvalidOperationException(
+                    $"The certificate of '{builder.Resource.Name}' must cover {endpoints[0].TargetHost} or localhost."
+                );
+            }
+
             // With a host name, the AWS SDKs address a bucket as a subdomain.
             endpoints.ForEach(endpoint => endpoint.TargetHost = "localhost");
             builder.WithEnvironment("BLEEPSTORE__SERVER__DOMAINS__1000", "localhost");

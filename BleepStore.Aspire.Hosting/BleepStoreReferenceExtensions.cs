@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Aspire.Hosting.ApplicationModel;
 
 namespace Aspire.Hosting;
@@ -170,12 +171,19 @@ public static class BleepStoreReferenceExtensions
             .WithReference(source, connectionName, optional: false)
             .WithEnvironment(context =>
             {
+                var variables = context.EnvironmentVariables;
+                if (store.Certificate is { } certificate)
+                {
+                    variables[
+                        $"Aspire__BleepStore__Client__{connectionName ?? source.Resource.Name}__CertificateSha256"
+                    ] = certificate.GetCertHashString(HashAlgorithmName.SHA256);
+                }
+
                 if (builder.Resource.HasAnnotationOfType<NoAwsEnvironment>())
                 {
                     return;
                 }
 
-                var variables = context.EnvironmentVariables;
                 foreach (var service in (string[])["S3", "IAM", "STS"])
                 {
                     variables[$"AWS_ENDPOINT_URL_{service}"] = store.UriExpression;

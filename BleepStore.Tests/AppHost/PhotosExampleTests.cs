@@ -1,8 +1,10 @@
 using System.Net;
 using System.Net.Http.Headers;
+using System.Security.Cryptography.X509Certificates;
 using Aspire.Hosting;
 using Aspire.Hosting.ApplicationModel;
 using Aspire.Hosting.Testing;
+using BleepStore.Tests.EndToEnd.Clients;
 
 namespace BleepStore.Tests.AppHost;
 
@@ -26,7 +28,12 @@ public sealed class PhotosExampleTests
                 limit.Token
             );
             var store = builder.Resources.OfType<BleepStoreResource>().Single();
-            builder.CreateResourceBuilder(store).WithDataBindMount(data.FullName);
+            using var keys = new TemporaryDirectory();
+            var (certificateFile, keyFile) = SelfSignedCertificate.Create(keys.Path, TimeProvider.System);
+            using var certificate = X509Certificate2.CreateFromPemFile(certificateFile, keyFile);
+#pragma warning disable ASPIRECERTIFICATES001 // Aspire's certificate API is experimental.
+            builder.CreateResourceBuilder(store).WithDataBindMount(data.FullName).WithHttpsCertificate(certificate);
+#pragma warning restore ASPIRECERTIFICATES001
             using var log = new GraphLog(builder.Services);
             await using var graph = await builder.BuildAsync(limit.Token);
             await graph.StartAsync(limit.Token);
