@@ -172,7 +172,10 @@ internal static class StatusKinds
     public static readonly StatusKind RestartUncertain = Define(
         "restart_uncertain",
         Warning,
-        Read("Review this before you restart the server.", "docs/reference/restart-check.md#limits")
+        Read(
+            "Unless this is intended, correct it before you restart the server.",
+            "docs/reference/restart-check.md#limits"
+        )
     );
     public static readonly StatusKind RestartChangesDeclarations = Define(
         "restart_changes_declarations",

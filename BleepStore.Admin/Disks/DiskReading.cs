@@ -32,7 +32,11 @@ internal sealed record DiskReading(
         "docs/operate/maintenance.md#full-disks"
     );
 
-    private bool LacksInodes => Inodes?.Free < MinFreeInodes;
+    /// <inheritdoc cref="DiskHealth.HasBeenFull"/>
+    public bool HasBeenFull { get; init; }
+
+    // Some file systems invent their counts, so only a rejected write confirms them.
+    private bool LacksInodes => Inodes?.Free < MinFreeInodes && (IsInPool ? Status.IsFull : HasBeenFull);
 
     private string Space =>
         $"{ByteSizes.Describe(Status.AvailableBytes)} of {ByteSizes.Describe(Status.TotalBytes)} is available above storage.min_free";
@@ -40,7 +44,7 @@ internal sealed record DiskReading(
     private string? Subject => HoldsMetadata ? StatusSubjects.SharedDisk : null;
 
     /// <summary>Measures the only disk of a store. Returns null if it is gone, which the health check reports. Blocks the calling thread.</summary>
-    public static DiskReading? MeasureSingle(string directory, DiskErrorCounts errors, BleepStoreOptions options)
+    public static DiskReading? MeasureSingle(string directory, DiskHealth? health, BleepStoreOptions options)
     {
         try
         {
@@ -50,9 +54,9 @@ internal sealed record DiskReading(
             {
                 TotalBytes = total,
                 AvailableBytes = Math.Max(0, Volume.GetFreeBytes(directory) - reserve),
-                Errors = errors,
+                Errors = health?.Errors.Counts ?? default,
             };
-            return Measure(status, isInPool: false, options);
+            return Measure(status, isInPool: false, options) with { HasBeenFull = health?.HasBeenFull == true };
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -91,7 +95,7 @@ internal sealed record DiskReading(
         }
 
         var full = StatusKinds.StorageFull.Create(
-            $"The object storage is full, so uploads fail. In {Status.Path}, {Space}."
+            $"The object storage is full. In {Status.Path}, {Space}, and larger uploads fail."
         );
         return full with { Subject = Subject };
     }

@@ -58,10 +58,10 @@ internal sealed partial class DiskWatch : IFindingSource, IGaugeSet
             ];
         }
 
-        var errors = (store.Storage.Primary() as SingleDisk)?.Health.Errors.Counts ?? default;
+        var health = (store.Storage.Primary() as SingleDisk)?.Health;
         return
             options.Storage.Directory is { } directory
-            && DiskReading.MeasureSingle(directory, errors, options) is { } only
+            && DiskReading.MeasureSingle(directory, health, options) is { } only
             ? [only]
             : [];
     }

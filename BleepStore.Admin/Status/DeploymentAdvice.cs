@@ -4,7 +4,7 @@ using static BleepStore.Common.StatusAction;
 
 namespace BleepStore.Admin.Status;
 
-/// <summary>Replaces the actions that speak of a database server, a provider, a pool or other nodes, in a store that has none.</summary>
+/// <summary>Replaces the actions that do not fit the database, storage, tiers or nodes of a store.</summary>
 internal sealed class DeploymentAdvice
 {
     private readonly Dictionary<string, StatusAction> _actions = new(StringComparer.Ordinal);
@@ -40,6 +40,15 @@ internal sealed class DeploymentAdvice
             Use(Run("Wait for the result with", "status --wait"), StatusKinds.RedundancyUnverified);
             Reword(StatusKinds.BlobsUnreadable, "Bring back the offline disks.");
             Reword(StatusKinds.RepairBlocked, "Give the repair the disks or the space that it needs.");
+        }
+
+        if (options.Tiers is [_, ..])
+        {
+            var action = Run(
+                "Restore or delete the affected objects. To list any others and to confirm, at the cost of reading the tiers, run",
+                "check --deep --tiers"
+            );
+            Use(action, StatusKinds.ObjectDataCorrupt);
         }
 
         if (!hasPool)

@@ -21,6 +21,8 @@ internal sealed class FailureSeries(FailedRequest first, TimeProvider time)
 
     private readonly (int Successes, TimeSpan Pause)[] _gaps = new (int, TimeSpan)[MinFailures - 1];
     private int _successes;
+    private bool _wasExplained;
+    private bool _isCured;
 
     public FailedRequest Last { get; private set; } = first;
 
@@ -28,19 +30,24 @@ internal sealed class FailureSeries(FailedRequest first, TimeProvider time)
 
     public long Count { get; private set; } = 1;
 
-    /// <summary>True if the status has attributed the failures to another finding.</summary>
-    public bool WasExplained { get; set; }
-
     /// <summary>True if a further failure would begin a new series.</summary>
     public bool HasEnded => _successes >= MaxSuccesses || Pause >= MaxPause;
 
     public bool IsSustained =>
         Count >= MinFailures
         && !HasEnded
+        && !_isCured
         && _successes <= 2 * _gaps.Max(gap => gap.Successes)
         && (Pause < MinPause || Pause < 2 * _gaps.Max(gap => gap.Pause));
 
     private TimeSpan Pause => time.GetElapsedTime(FailedAt);
+
+    /// <summary>Records whether another finding explains the failures. Once that has ended, so have they, unless one more follows.</summary>
+    public void Review(bool isExplained)
+    {
+        _isCured |= _wasExplained && !isExplained;
+        _wasExplained = isExplained;
+    }
 
     public void AddSuccess() => _successes++;
 
@@ -48,6 +55,7 @@ internal sealed class FailureSeries(FailedRequest first, TimeProvider time)
     {
         _gaps[Count % _gaps.Length] = (_successes, Pause);
         _successes = 0;
+        _isCured = false;
         Last = request;
         FailedAt = time.GetTimestamp();
         Count++;

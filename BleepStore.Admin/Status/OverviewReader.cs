@@ -69,6 +69,25 @@ internal sealed class OverviewReader(
     /// <param name="verifies">True to verify the disks and tiers and to run the restart check first, instead of relying on their last results.</param>
     public async Task<OverviewView> ReadAsync(bool verifies, CancellationToken cancellationToken)
     {
+        try
+        {
+            return await ReadAllAsync(verifies, cancellationToken);
+        }
+        catch (Exception e) when (!cancellationToken.IsCancellationRequested)
+        {
+            // After an update, the status may be unable to load its own code.
+            await ProgramFiles.OfProcess.RefreshAsync(cancellationToken);
+            if (ProgramFiles.OfProcess.ListFindings().FirstOrDefault() is not { } replaced)
+            {
+                throw;
+            }
+
+            return OverviewView.Incomplete(DescribeServer(lastBackup: null), servers.OwnName, replaced, e);
+        }
+    }
+
+    private async Task<OverviewView> ReadAllAsync(bool verifies, CancellationToken cancellationToken)
+    {
         if (verifies)
         {
             await StoreStartup.CheckTiersAsync(store.Tiers, PartTimeout, TimeProvider.System, cancellationToken);
@@ -347,7 +366,10 @@ internal sealed class OverviewReader(
         if (firstFull >= 0 && devices.TrueForAll(disk => disk.Full))
         {
             var full = findings[firstFull];
-            findings[firstFull] = full with { Message = $"{full.Message} No other disk has space, so uploads fail." };
+            findings[firstFull] = full with
+            {
+                Message = $"{full.Message} No other disk has space, so large uploads fail.",
+            };
         }
 
         // A pool subtracts the reserve itself.

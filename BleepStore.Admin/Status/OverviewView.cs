@@ -49,6 +49,29 @@ internal sealed record OverviewView(
     /// <summary>The first changes that a restart would make to the declared things, the risky ones first. Null if there are none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DeclaredChange[]? RestartChanges { get; init; }
+
+    /// <summary>Describes a server that knows only why it cannot read the status.</summary>
+    public static OverviewView Incomplete(ServerSummary server, string name, StatusFinding cause, Exception error)
+    {
+        var effect = StatusKinds.StatusIncomplete.Create($"Failed to read the status: {error.Message}");
+        return new OverviewView(
+            "degraded",
+            [cause.ToString(), effect.ToString()],
+            Warnings: [],
+            server,
+            Usage: null,
+            Capacity: null,
+            Redundancy: null,
+            new BacklogSummary(PendingEvents: null, DeadLetters: null),
+            Disks: null,
+            Cluster: null,
+            Replication: null
+        )
+        {
+            Findings = [cause.On(name), effect with { CausedBy = cause.Code }],
+            Servers = [new KnownServer(name, server.Version, KnownServer.Unknown)],
+        };
+    }
 }
 
 /// <summary>The server that responded.</summary>

@@ -39,7 +39,7 @@ internal sealed class ProgramFiles : IFindingSource
         return
         [
             StatusKinds.ProgramReplaced.Create(
-                $"Program files were replaced or removed under the running server, so requests can fail: {first}{others}."
+                $"Program files were replaced or removed under the running server: {first}{others}."
             ),
         ];
     }

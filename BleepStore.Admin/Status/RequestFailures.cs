@@ -49,7 +49,7 @@ internal sealed class RequestFailures(TimeProvider time) : IRequestObserver, IFi
         }
     }
 
-    /// <summary>Forgets the failures whose cause has left the status, so that a cure needs no further request to show.</summary>
+    /// <summary>Hides the failures whose cause has left the status, so that a cure needs no further request to show.</summary>
     /// <param name="folded">One of this server's findings, after the search for its cause.</param>
     /// <returns>True if the finding is obsolete.</returns>
     public bool TryDismiss(StatusFinding folded)
@@ -61,20 +61,9 @@ internal sealed class RequestFailures(TimeProvider time) : IRequestObserver, IFi
 
         lock (_lock)
         {
-            var isObsolete = true;
-            foreach (var (operation, series) in _series.Where(entry => entry.Value.Last.Subject == folded.Subject))
-            {
-                if (series.WasExplained && folded.CausedBy is null)
-                {
-                    _series.TryRemove(operation, out _);
-                    continue;
-                }
-
-                series.WasExplained = folded.CausedBy is not null;
-                isObsolete &= !series.IsSustained;
-            }
-
-            return isObsolete;
+            var related = _series.Values.Where(series => series.Last.Subject == folded.Subject).ToList();
+            related.ForEach(series => series.Review(isExplained: folded.CausedBy is not null));
+            return !related.Exists(series => series.IsSustained);
         }
     }
 

@@ -8,8 +8,9 @@ internal static class RestartFindings
     public static IEnumerable<StatusFinding> List(RestartReport report) =>
         [
             .. report.Failures.Select(DescribeFailure),
-            .. DescribePending(report),
             .. report.Warnings.Select(warning => DescribeWarning(report, warning)),
+            // This advises a restart, so its risks come first.
+            .. DescribePending(report),
             .. report.Effects.Select(effect => StatusKinds.RestartChangesDeclarations.Create(effect)),
         ];
 

@@ -68,6 +68,9 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
     /// <summary>True if the disk failed because it returned errors. False if it was unmounted or stopped responding.</summary>
     public bool HasIoErrors { get; private set; }
 
+    /// <summary>True if the file system has rejected a write for lack of space or inodes.</summary>
+    public bool HasBeenFull { get; private set; }
+
     /// <summary>The seconds for which a call has been waiting while no sync has completed. A disk that completes syncs is only slow.</summary>
     public long Silence
     {
@@ -193,6 +196,11 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
 
     public void RecordWriteError(Exception exception)
     {
+        if (exception is StorageFullException)
+        {
+            HasBeenFull = true;
+        }
+
         if (exception is StorageFullException || IsDiskError(exception))
         {
             Volatile.Write(ref _hasUntestedError, true);

@@ -22,11 +22,12 @@ public sealed class HostFindingTests
     [InlineData(3, 500, true, "^$")]
     [InlineData(500, 99, false, "^disk_low.*inodes")]
     [InlineData(500, 1, false, "^storage_full.*inodes")]
-    [InlineData(500, 1, true, "^disk_full.*inodes")]
+    [InlineData(500, 1, true, "^disk_low.*inodes")]
+    [InlineData(0, 1, true, "^disk_full.*inodes")]
     public void A_disk_is_low_before_it_is_full(long availableMiB, long inodes, bool isInPool, string expected)
     {
         var status = new DiskStatus("", "/mnt/disk") { TotalBytes = 1000 << 20, AvailableBytes = availableMiB << 20 };
-        var disk = new DiskReading(status, (inodes, 1000), isInPool, HoldsMetadata: false);
+        var disk = new DiskReading(status, (inodes, 1000), isInPool, HoldsMetadata: false) { HasBeenFull = true };
 
         var finding = disk.FindLow(LowSpaceLimit.Default) ?? disk.FindFull();
 

@@ -86,7 +86,8 @@ public sealed class RequestFailureTests
         _others = [];
 
         (await server.ReadOverviewAsync()).Problems.ShouldBeEmpty();
-        await UploadAsync(server, new StorageFullException("Disk quota exceeded"));
+        _fault = new StorageFullException("Disk quota exceeded");
+        await new QueryClient(server).S3Async("PUT", "/files/key", new string('x', 5000));
         (await server.WaitForCauseAsync(StatusKinds.RequestsFailing)).Message.ShouldContain("quota");
     }
 
