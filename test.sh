@@ -107,6 +107,7 @@ if [[ $suite == default ]]; then
     grep -qE '^[^/]*\.(props|targets|editorconfig|txt)$' <<< "$files" || build_options+=("-p:AnalyzeOnly=:$projects")
     changed=$(sed -En 's,^BleepStore\.Tests/.*/([[:alnum:]]+Tests)\.cs$,\1,p; s,^BleepStore\.Tests/EndToEnd/Clients/.*,ClientTests,p; /^BleepStore\.Tests\//d;
         s,^BleepStore\.S3/Operations/.*,S3 ClientTests OpenTofuTests,p; s,^BleepStore\.S3/(Wire|Authentication)/.*,S3 ClientTests,p;
+        s,^(BleepStore\.Test(Server|Host)|examples/Photos\.Tests)/.*,Testing,p;
         s,^deploy/.*,Deployment,p; s,^BleepStore\.Aspire\.[[:alpha:]]+/.*,AppHost,p; s,^BleepStore\.([[:alnum:]]+)/.*,\1,p' <<< "$files" | sort -u)
 fi
 
@@ -155,6 +156,7 @@ if [[ ($suite == full || $suite == release) && $# == 0 && -z ${BLEEPSTORE_TEST_S
         compiled=$PWD/BleepStore.Tests/bin/$configuration/compiled
         rm -rf "$compiled"
         cp -al "$(dirname "$runner")" "$compiled" && cp --remove-destination "$server"/BleepStore.*.dll "$compiled" && runner=$compiled/BleepStore.Tests
+        [[ ! -d $compiled/bleepstore-server ]] || cp --remove-destination "$server"/BleepStore.*.dll "$compiled/bleepstore-server"
     fi
     # Publishing restored packages for a single runtime. The packaging tests need the portable restore.
     dotnet restore BleepStore.sln -v quiet > /dev/null 2>&1
