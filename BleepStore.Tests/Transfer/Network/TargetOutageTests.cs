@@ -24,6 +24,7 @@ public sealed class TargetOutageTests(TestServerFixture fixture) : IClassFixture
     public ValueTask DisposeAsync() => _line.DisposeAsync();
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task Uploads_and_downloads_wait_for_five_minutes_and_say_so()
     {
         await using var target = Open(_line.Url);
