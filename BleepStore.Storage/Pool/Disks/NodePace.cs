@@ -8,7 +8,7 @@ namespace BleepStore.Storage.Pool.Disks;
 internal sealed class NodePace(TimeProvider time, Func<IEnumerable<NodePace>> listPeers)
 {
     public const int SlowPeriods = 3;
-    public const int PersistentPeriods = 10;
+    public const int PersistentPeriods = 5;
 
     public static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
     public static readonly TimeSpan Retention = TimeSpan.FromMinutes(1);
