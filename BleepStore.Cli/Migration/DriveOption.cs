@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Amazon.Runtime;
 using BleepStore.Configuration;
+using BleepStore.Configuration.Sources;
 using BleepStore.Minio.Drives;
 using BleepStore.Minio.Drives.Formats;
 using BleepStore.Minio.Drives.Responses;
@@ -77,10 +78,5 @@ internal sealed class DriveOption(CommandBuilder cli)
         return new S3Endpoint("The drives", _ => url, "us-east-1", unused, handler, cli.Time) { IsDrives = true };
     }
 
-    private StaticKey ReadKey()
-    {
-        var setting = cli.Environment.GetValueOrDefault(StaticKey.Variable);
-        var file = cli.Environment.GetValueOrDefault(StaticKey.Variable + "_FILE");
-        return new StaticKey(string.IsNullOrEmpty(setting) && File.Exists(file) ? File.ReadAllText(file) : setting);
-    }
+    private StaticKey ReadKey() => new(new MinioVariables(cli.Environment).FindSecret(StaticKey.Variable)?.Value);
 }

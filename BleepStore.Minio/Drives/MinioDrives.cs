@@ -22,10 +22,11 @@ internal sealed class MinioDrives
     private readonly DriveLayout _layout;
     private readonly Dictionary<string, DateTime?> _watched;
 
-    private MinioDrives(DriveLayout layout, StaticKey key)
+    private MinioDrives(DriveLayout layout, StaticKey key, Action<string> warn)
     {
         _layout = layout;
         Key = key;
+        Warn = warn;
         _watched = Roots
             .SelectMany(root => WatchedPaths.Select(path => Path.Join(root, path)))
             .ToDictionary(path => path, Drive.FindWriteTime);
@@ -35,21 +36,23 @@ internal sealed class MinioDrives
 
     public StaticKey Key { get; }
 
-    public IEnumerable<string> Roots => _layout.Sets.SelectMany(set => set.Present).Select(drive => drive.Root);
+    public Action<string> Warn { get; }
+
+    private IEnumerable<string> Roots => _layout.Sets.SelectMany(set => set.Present).Select(drive => drive.Root);
 
     /// <summary>Opens the drives, and verifies that they are a whole deployment and that the key fits.</summary>
     /// <param name="warn">Receives the faults that do not prevent reading, from any thread.</param>
     public static MinioDrives Open(IEnumerable<string> patterns, StaticKey key, Action<string> warn)
     {
         var layout = DriveLayout.Read(DrivePaths.Expand(patterns), warn);
-        var drives = new MinioDrives(layout, key);
+        var drives = new MinioDrives(layout, key, warn);
         if (!layout.IsSingleDrive)
         {
             PoolCheck.Run(drives, layout.PoolCount, warn);
         }
 
-        drives.RequireKey("config/config.json", warn);
-        drives.RequireKey("config/iam/format.json", warn);
+        drives.RequireKey("config/config.json");
+        drives.RequireKey("config/iam/format.json");
         return drives;
     }
 
@@ -139,7 +142,7 @@ internal sealed class MinioDrives
         return newer with { Problem = newer.Problem ?? older.Problem ?? conflict };
     }
 
-    private void RequireKey(string name, Action<string> warn)
+    private void RequireKey(string name)
     {
         var isIntact = false;
         try
@@ -153,7 +156,7 @@ internal sealed class MinioDrives
         catch (InvalidDataException e) when (!isIntact)
         {
             // Objects do not depend on the file, and each encrypted one tests the key again.
-            warn(e.Message);
+            Warn(e.Message);
         }
     }
 

@@ -15,11 +15,11 @@ internal static class MinioDataDirectory
 {
     private const string Advice =
         "Stop MinIO, and start BleepStore on an empty directory. In a container, mount MinIO's volume at /old and a new one in its place. "
-        + "Then copy the data, where /old stands for all of MinIO's drives (see docs/move-in/minio.md):\n"
-        + "  bleepstore import --all --from /old --dry-run\n"
-        + "  bleepstore import --all --from /old\n"
-        + "  bleepstore import iam --from /old\n"
-        + "  bleepstore import --all --from /old --verify";
+        + "Then copy the data, where /old stands for all of MinIO's drives (see docs/move-in/minio.md): "
+        + "bleepstore import --all --from /old --dry-run; "
+        + "bleepstore import --all --from /old; "
+        + "bleepstore import iam --from /old; "
+        + "bleepstore import --all --from /old --verify";
 
     /// <summary>Returns the configured directory that holds MinIO's data, or null if there is none.</summary>
     public static string? Find(BleepStoreOptions options)

@@ -53,9 +53,7 @@ internal sealed record XlMeta(List<XlVersion> Versions, Dictionary<string, (long
             // A version's header only repeats fields of its body.
             index.SkipBinary();
             var version = XlVersion.Parse(new MessagePackReader(index.Read<byte[]>()).Read<MessagePackMap>());
-
-            // A free version reminds MinIO to delete data from a tier. Clients never see it.
-            if (!version.Internal.ContainsKey("free-version"))
+            if (!version.IsDeleted)
             {
                 versions.Add(version);
             }

@@ -29,6 +29,12 @@ internal sealed record XlVersion(
 
     public DateTimeOffset Time => DateTimeOffset.FromUnixTimeMilliseconds(UnixNanoseconds / 1_000_000);
 
+    /// <summary>Whether the entry only reminds MinIO to repeat a deletion in a tier or a replica. MinIO does not list it.</summary>
+    public bool IsDeleted =>
+        Internal.ContainsKey("free-version")
+        || Internal.GetValueOrDefault("purgestatus")?.Split('=', ';').Any(word => word is "PENDING" or "FAILED")
+            == true;
+
     public static XlVersion Parse(MessagePackMap entry)
     {
         var type = entry.Get<long>("Type");

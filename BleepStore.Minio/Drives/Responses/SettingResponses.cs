@@ -22,7 +22,16 @@ internal static class SettingResponses
 
     public static HttpResponseMessage Get(MinioDrives drives, string bucket, string subresource)
     {
-        var stored = Fields.TryGetValue(subresource, out var field) ? Read(drives, bucket)?.Find<byte[]>(field) : null;
+        var settings = Fields.TryGetValue(subresource, out var field) ? Read(drives, bucket) : null;
+        if (settings is null && subresource == "policy")
+        {
+            // A bucket that was created with mkdir has no file, but neither has an incomplete copy of a drive.
+            drives.Warn(
+                $"The bucket {bucket} has no settings in {Drive.SystemBucket}/buckets, so it gets no policy or rules."
+            );
+        }
+
+        var stored = settings?.Find<byte[]>(field!);
         var document = Encoding.UTF8.GetString(stored ?? []);
         return DriveResponse.Text(
             (subresource, document) switch
@@ -36,7 +45,6 @@ internal static class SettingResponses
         );
     }
 
-    // A bucket that was created with mkdir has no file.
     private static MessagePackMap? Read(MinioDrives drives, string bucket)
     {
         var settings = drives.FindMap($"buckets/{bucket}/.metadata.bin");

@@ -100,6 +100,20 @@ public sealed class DamagedDriveTests
     }
 
     [Fact]
+    public void A_version_whose_deletion_awaits_replication_is_absent()
+    {
+        using var sample = new SampleDrives("2025-encrypted");
+        sample.Edit(
+            1,
+            "more/s3/crc",
+            "\u00BCx-minio-internal-inline-data\u00C4\u0004true",
+            "\u00ABpurgestatus\u00C4\u0015arn:minio:r1=PENDING;"
+        );
+
+        sample.Open().List("more", "s3/crc").ShouldBeEmpty();
+    }
+
+    [Fact]
     public void A_write_during_the_import_is_detected()
     {
         using var sample = new SampleDrives("2025-encrypted");

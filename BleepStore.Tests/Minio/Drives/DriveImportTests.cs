@@ -61,7 +61,7 @@ public sealed class DriveImportTests
             "missing 2 of its 4 drives"
         );
         (await ImportFixture.ListAsync(target.Client, "made")).ShouldBe(["a/b", "a/part.1"]);
-        await SampleDrives.RunAsync(0, target, "", "--all", "--from", pattern);
+        (await SampleDrives.RunAsync(0, target, "", "--all", "--from", pattern)).ShouldContain("made has no settings");
         (await ImportFixture.ListAsync(target.Client, "made")).ShouldBe(keys);
     }
 
