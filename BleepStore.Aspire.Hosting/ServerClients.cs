@@ -12,7 +12,13 @@ internal sealed class ServerClients(EndpointReference endpoint) : HttpClientFact
     [SuppressMessage("Reliability", "CA2000", Justification = "The client disposes the handler.")]
     public HttpClient CreateHttpClient()
     {
-        var handler = new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false };
+        // A dashboard command runs in an unsampled trace. With its context, the server would not record the requests.
+        var handler = new SocketsHttpHandler
+        {
+            UseProxy = false,
+            AllowAutoRedirect = false,
+            ActivityHeadersPropagator = null,
+        };
         if (endpoint.Resource is BleepStoreResource { Certificate: { } own })
         {
             handler.SslOptions.RemoteCertificateValidationCallback = (_, presented, _, errors) =>
