@@ -90,7 +90,7 @@ public sealed partial class OutsideEffectTests : IAsyncDisposable
     [Fact]
     public void Every_outgoing_connection_belongs_to_a_listed_effect()
     {
-        string[] others = ["Tests/", "Testing/", "Benchmarks/", "Emulators/", "AppHost/", "Aspire."];
+        string[] others = ["Tests/", "TestServer/", "Benchmarks/", "Emulators/", "AppHost/", "Aspire."];
         var sources = RepositoryFiles
             .Find(".cs")
             .Select(RepositoryFiles.Relative)
