@@ -11,7 +11,8 @@ internal sealed class BucketKeyResource(string name, BleepStoreBucketResource bu
 
     public ReferenceExpression ConnectionStringExpression =>
         ReferenceExpression.Create(
-            $"Endpoint={bucket.Parent.UriExpression};AccessKey={key.AccessKey};SecretKey={key.SecretKey};Region={bucket.Parent.Region};Bucket={bucket.BucketName}"
+            $"Endpoint={bucket.Parent.UriExpression};AccessKey={key.AccessKey};SecretKey={key.SecretKey};"
+                + $"Region={bucket.Parent.Region};Bucket={bucket.BucketName}"
         );
 
     IEnumerable<KeyValuePair<string, ReferenceExpression>> IResourceWithConnectionString.GetConnectionProperties() =>
