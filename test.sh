@@ -155,8 +155,11 @@ if [[ ($suite == full || $suite == release) && $# == 0 && -z ${BLEEPSTORE_TEST_S
         # The runner gets the same libraries, so that each part does not compile them again.
         compiled=$PWD/BleepStore.Tests/bin/$configuration/compiled
         rm -rf "$compiled"
-        cp -al "$(dirname "$runner")" "$compiled" && cp --remove-destination "$server"/BleepStore.*.dll "$compiled" && runner=$compiled/BleepStore.Tests
-        [[ ! -d $compiled/bleepstore-server ]] || cp --remove-destination "$server"/BleepStore.*.dll "$compiled/bleepstore-server"
+        cp -al "$(dirname "$runner")" "$compiled" && runner=$compiled/BleepStore.Tests
+        for library in "$compiled"/*.dll "$compiled"/bleepstore-server/*.dll; do
+            name=${library##*/}
+            [[ -f $server/$name ]] && cmp -s "$library" "$server/../net10.0/$name" && cp --remove-destination "$server/$name" "$library"
+        done
     fi
     # Publishing restored packages for a single runtime. The packaging tests need the portable restore.
     dotnet restore BleepStore.sln -v quiet > /dev/null 2>&1
