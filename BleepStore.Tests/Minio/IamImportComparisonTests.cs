@@ -122,6 +122,9 @@ public sealed class IamImportComparisonTests
             request.StartsWith(": GET", StringComparison.Ordinal)
             && request.Contains("versionId", StringComparison.Ordinal)
         );
+
+        // Only MinIO 2023 lets the members of a disabled group use their own policies.
+        expected.RemoveWhere(request => release == 2023 && request.StartsWith("suspended:", StringComparison.Ordinal));
         expected.Count.ShouldBeGreaterThan(300);
         string.Join('\n', actual.Except(expected, StringComparer.Ordinal)).ShouldBeEmpty("allowed only by BleepStore");
         string.Join('\n', expected.Except(actual, StringComparer.Ordinal)).ShouldBeEmpty("allowed only by MinIO");
