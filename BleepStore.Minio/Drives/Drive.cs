@@ -73,8 +73,18 @@ internal sealed class Drive(string root, Action<string> warn)
     /// <summary>Collects the names of a directory's subdirectories. Returns true if it holds an object, or the remains of one.</summary>
     public bool Scan(string directory, HashSet<string>? subdirectories)
     {
-        if (Find(directory) is not { } found || !found.Attributes.HasFlag(FileAttributes.Directory))
+        if (Find(directory) is not { } found)
         {
+            return false;
+        }
+
+        if (!found.Attributes.HasFlag(FileAttributes.Directory))
+        {
+            if (IsBrokenLink(found.FullName))
+            {
+                throw new IOException($"It is a link to {found.LinkTarget}, which cannot be found.");
+            }
+
             return false;
         }
 
@@ -102,6 +112,11 @@ internal sealed class Drive(string root, Action<string> warn)
             {
                 hasParts = true;
             }
+            else if (IsBrokenLink(Path.Join(found.FullName, name)))
+            {
+                // It may lead to a bucket or folder on a disk that is not mounted here.
+                subdirectories?.Add(name);
+            }
             else if (!isSystem && name != "xl.meta.bkp" && !Interlocked.Exchange(ref _hasForeignFile, true))
             {
                 warn($"Files that are not MinIO objects are ignored, such as {Path.Join(found.FullName, name)}.");
@@ -126,4 +141,7 @@ internal sealed class Drive(string root, Action<string> warn)
 
         return fault;
     }
+
+    private static bool IsBrokenLink(string path) =>
+        File.ResolveLinkTarget(path, returnFinalTarget: true) is { Exists: false };
 }

@@ -86,6 +86,23 @@ public sealed class DamagedDriveTests
     }
 
     [Fact]
+    public void A_broken_link_is_not_taken_for_an_absent_bucket_or_folder()
+    {
+        TestLinks.RequireSymbolicLinks();
+        using var sample = new SampleDrives("2025-encrypted");
+        var unmounted = Path.Join(sample.Root, "unmounted");
+        File.CreateSymbolicLink(sample.PathOf(1, "moved"), unmounted);
+        File.CreateSymbolicLink(sample.PathOf(1, "more/moved"), unmounted);
+
+        var drives = sample.Open();
+
+        drives.ListBuckets().ShouldContain("moved");
+        Should.Throw<InvalidDataException>(() => drives.List("moved", "").ToList()).Message.ShouldContain(unmounted);
+        var folder = drives.List("more", "moved").Single().Versions.Single();
+        folder.Problem.ShouldNotBeNull().ShouldContain(unmounted);
+    }
+
+    [Fact]
     public void A_lost_IAM_file_is_not_taken_for_a_deleted_one()
     {
         using var sample = new SampleDrives("2025-encrypted");
