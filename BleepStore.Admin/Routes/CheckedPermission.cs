@@ -9,6 +9,9 @@ namespace BleepStore.Admin.Routes;
 /// <summary>Turns the action and resource of a policy check into the request and the permission that an S3 operation would have.</summary>
 internal sealed record CheckedPermission(IncomingRequest Request, AccessRequirement Requirement)
 {
+    public const string HeadBucket = "s3:HeadBucket";
+    public const string ListBucket = "s3:ListBucket";
+
     private const string ArnPrefix = "arn:aws:s3:::";
     private const string ListBuckets = "s3:ListAllMyBuckets";
 
@@ -24,10 +27,14 @@ internal sealed record CheckedPermission(IncomingRequest Request, AccessRequirem
         bool isTls
     )
     {
-        var name = S3Actions.All.Keys.FirstOrDefault(known =>
-            known.Equals(action, StringComparison.OrdinalIgnoreCase)
-            || known.AsSpan("s3:".Length).Equals(action, StringComparison.OrdinalIgnoreCase)
-        ) ?? throw Invalid(DescribeUnknown(action));
+        if (IsNamed(HeadBucket, action))
+        {
+            var listing = Parse(ListBucket, resource, versionId, dialect, isTls);
+            return listing with { Requirement = listing.Requirement with { Action = HeadBucket } };
+        }
+
+        var name = S3Actions.All.Keys.FirstOrDefault(known => IsNamed(known, action))
+            ?? throw Invalid(DescribeUnknown(action));
         var (bucket, key) = name == ListBuckets ? (null, null) : Split(name, resource);
         var request = new IncomingRequest
         {
@@ -46,6 +53,10 @@ internal sealed record CheckedPermission(IncomingRequest Request, AccessRequirem
         };
         return new CheckedPermission(request, FindRequirement(name, request) with { VersionId = versionId });
     }
+
+    private static bool IsNamed(string known, string action) =>
+        known.Equals(action, StringComparison.OrdinalIgnoreCase)
+        || known.AsSpan("s3:".Length).Equals(action, StringComparison.OrdinalIgnoreCase);
 
     private static string DescribeUnknown(string action) =>
         action.Contains(':', StringComparison.Ordinal) && !action.StartsWith("s3:", StringComparison.OrdinalIgnoreCase)

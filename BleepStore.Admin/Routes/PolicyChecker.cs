@@ -72,7 +72,7 @@ internal sealed class PolicyChecker(
 
         var explanation = caller.Rejection is { } rejection
             ? Explanation.Denied(rejection)
-            : await ExplainAsync(check, context, cancellationToken);
+            : await ExplainRequestAsync(check, context, cancellationToken);
         if (explanation.IsAllowed && check.Requirement.Action == Upload && HasTags(supplied))
         {
             var tagging = await ExplainAsync(ForUpload(check, Tagging), context, cancellationToken);
@@ -179,6 +179,24 @@ internal sealed class PolicyChecker(
         return check with { Bucket = bucket, Object = found is { IsDeleteMarker: false } ? found : null };
     }
 
+    // HeadBucket needs s3:ListBucket, or its own action while no policy denies s3:ListBucket (ADR 88).
+    private async ValueTask<Explanation> ExplainRequestAsync(
+        AuthorizationRequest check,
+        ConditionContext context,
+        CancellationToken cancellationToken
+    )
+    {
+        var own = await ExplainAsync(check, context, cancellationToken);
+        if (check.Requirement.Action != CheckedPermission.HeadBucket)
+        {
+            return own;
+        }
+
+        var required = check.Requirement with { Action = CheckedPermission.ListBucket, IsImplied = own.IsAllowed };
+        var listing = await ExplainAsync(check.WithRequirement(required), context, cancellationToken);
+        return own.IsAllowed && listing.IsAllowed ? own : listing;
+    }
+
     private async ValueTask<Explanation> ExplainAsync(
         AuthorizationRequest check,
         ConditionContext context,
@@ -195,7 +213,8 @@ internal sealed class PolicyChecker(
         );
         var isRead =
             check.Requirement.Action.StartsWith("s3:Get", StringComparison.Ordinal)
-            || check.Requirement.Action.StartsWith("s3:List", StringComparison.Ordinal);
+            || check.Requirement.Action.StartsWith("s3:List", StringComparison.Ordinal)
+            || check.Requirement.Action == CheckedPermission.HeadBucket;
         if (!explanation.IsAllowed)
         {
             return explanation;

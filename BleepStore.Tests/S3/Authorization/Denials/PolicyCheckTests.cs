@@ -154,6 +154,23 @@ public sealed class PolicyCheckTests(ITestOutputHelper output)
         tagging["notes"]![0]!.ToString().ShouldContain("upload");
     }
 
+    [Theory]
+    [InlineData("s3:HeadBucket", "s3:DeleteBucket", true)]
+    [InlineData("s3:ListBucket", "s3:DeleteBucket", true)]
+    [InlineData("s3:HeadBucket", "s3:ListBucket", false)]
+    [InlineData("s3:GetBucketLocation", "s3:DeleteBucket", false)]
+    public async Task The_check_agrees_with_HeadBucket(string allowed, string denied, bool isAllowed)
+    {
+        await using var site = await StartAsync();
+        await site.SetUserPolicyAsync(Statement("Allow", allowed, "#photos"), Statement("Deny", denied, "#photos"));
+
+        var check = await site.CheckAsync("ann", "s3:HeadBucket", "photos");
+        var response = await site.SendAsync(site.Ann, "HEAD", "/photos");
+
+        response.Status.ShouldBe(isAllowed ? 200 : 403);
+        ((bool)check["allowed"]!).ShouldBe(isAllowed, check.ToString());
+    }
+
     [Fact]
     public async Task A_role_is_checked_by_its_own_policies()
     {
