@@ -47,15 +47,16 @@ internal static class FindingLines
 
         void AddEffects(StatusFinding[] effects)
         {
-            if (isVerbose)
+            var described = isVerbose ? MaxFindings : 0;
+            foreach (var effect in effects.Take(described))
             {
-                Array.ForEach(effects, effect => Add($"Effect {effect.Code}{NameServers([effect])}: {effect.Message}"));
+                Add($"Effect {effect.Code}{NameServers([effect])}: {effect.Message}");
             }
-            else if (effects.Length > 0)
+
+            if (effects.Length > described)
             {
-                Add(
-                    $"Effects: {string.Join(", ", effects.Select(effect => effect.Code).Distinct(StringComparer.Ordinal))}"
-                );
+                var codes = effects.Skip(described).Select(effect => effect.Code).Distinct(StringComparer.Ordinal);
+                Add($"{(isVerbose ? "More effects" : "Effects")}: {string.Join(", ", codes)}");
             }
         }
 

@@ -184,7 +184,7 @@ internal sealed class StatusCommand(CommandBuilder cli)
     private string Format(OverviewView view, Uri server, bool isVerbose) =>
         cli.PrintsToTerminal && !isVerbose
             ? StatusSummary.Format(view, cli.Time.GetUtcNow())
-            : StatusScreen.Format(view, server, isVerbose);
+            : StatusScreen.Format(view, server);
 
     private async Task<Response> QueryOnceAsync(ParseResult parsed, CancellationToken cancellationToken)
     {

@@ -17,7 +17,7 @@ internal static class StatusScreen
     private const int BarWidth = 20;
     private const int MaxMessages = 6;
 
-    public static string Format(OverviewView view, Uri server, bool isVerbose)
+    public static string Format(OverviewView view, Uri server)
     {
         var about = view.Server;
         var readOnly = about.ReadOnly ? ", read-only" : "";
@@ -72,7 +72,7 @@ internal static class StatusScreen
         string[] lines =
         [
             .. Label("Health", [DescribeHealth(view.Health, findings)]),
-            .. Label("Findings", FindingLines.Format(view, isVerbose)),
+            .. Label("Findings", FindingLines.Format(view, isVerbose: true)),
             .. sections.SelectMany(section =>
                 Label(section.Label, section.Paragraphs.OfType<string>().SelectMany(Wrap))
             ),

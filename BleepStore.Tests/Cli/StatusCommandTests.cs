@@ -80,7 +80,7 @@ public sealed class StatusCommandTests
             options.Set("storage.min_free", "900TiB").IsDurable = true
         );
 
-        var screen = await RunAsync(1, server.AdminEndpoint!, "--verbose");
+        var screen = await RunAsync(1, server.AdminEndpoint!);
 
         screen.ShouldMatch("(?s)DEGRADED.*The object storage is full.*100% used");
         screen.ShouldContain("The metadata disk is full");
