@@ -374,6 +374,7 @@ internal abstract class StorageFactory : IAsyncDisposable
                 },
                 environment.Time
             );
+            storage.Device.OnCorrupt = health.Errors.AddChecksum;
             _isOpened = true;
             return ValueTask.FromResult<IObjectStorage>(new SingleDisk(storage, root, health, environment.Time));
         }

@@ -343,6 +343,12 @@ internal sealed class BlobReadStream : ReadOnlyStream
     private void ThrowIfDamage(long start, int length, IOException error) =>
         Device?.ThrowIfDamage(_id, error, () => _file!.Read(new byte[length], start));
 
+    private BlobCorruptException ReportCorrupt(string detail)
+    {
+        Device?.OnCorrupt?.Invoke(_id);
+        return new BlobCorruptException(_id, detail);
+    }
+
     private uint EntryAt(int offset) => BinaryPrimitives.ReadUInt32LittleEndian(_page.AsSpan(offset));
 
     private void CheckPage(long page, int offset = 0)
@@ -350,7 +356,7 @@ internal sealed class BlobReadStream : ReadOnlyStream
         int length = BlobLayout.EntriesInPage(_length, page) * BlobLayout.EntrySize;
         if (BlobLayout.PageChecksum(_writtenAs, page, _page.AsSpan(offset, length)) != EntryAt(offset + length))
         {
-            throw new BlobCorruptException(_id, $"checksum page {page} is invalid");
+            throw ReportCorrupt($"checksum page {page} is invalid");
         }
 
         _bufferedPage = page;
@@ -360,10 +366,7 @@ internal sealed class BlobReadStream : ReadOnlyStream
     {
         if (Crc32C.Append(0, bytes) != expected)
         {
-            throw new BlobCorruptException(
-                _id,
-                $"checksum mismatch in {bytes.Length} bytes at offset {frame * BlobLayout.FrameSize}"
-            );
+            throw ReportCorrupt($"checksum mismatch in {bytes.Length} bytes at offset {frame * BlobLayout.FrameSize}");
         }
     }
 
@@ -372,7 +375,7 @@ internal sealed class BlobReadStream : ReadOnlyStream
         CheckPresent(read, expected, start);
         if (read > expected)
         {
-            throw new BlobCorruptException(_id, $"the file has unexpected data after offset {start + expected}");
+            throw ReportCorrupt($"the file has unexpected data after offset {start + expected}");
         }
     }
 
@@ -380,8 +383,7 @@ internal sealed class BlobReadStream : ReadOnlyStream
     {
         if (read < expected)
         {
-            throw new BlobCorruptException(
-                _id,
+            throw ReportCorrupt(
                 $"the file is truncated at offset {start + read}; expected at least {start + expected} bytes"
             );
         }

@@ -11,6 +11,9 @@ internal sealed class DeviceTest(StorageRoot root)
 
     private long _tests;
 
+    /// <summary>Called when the device returns a blob that fails verification.</summary>
+    public Action<BlobId>? OnCorrupt { get; set; }
+
     /// <summary>Applies the <see cref="DamageRule"/> to a failed read of a blob.</summary>
     /// <exception cref="BlobCorruptException">The blob is on a bad sector.</exception>
     public void ThrowIfDamage(BlobId blob, IOException error, Action repeat)

@@ -127,6 +127,11 @@ public sealed class LocalObjectStorage : IObjectStorage
         }
         catch (IOException e)
         {
+            if (e is BlobCorruptException)
+            {
+                Device.OnCorrupt?.Invoke(blob.Id);
+            }
+
             ThrowIfDamage(blob, offset, length, e);
             throw;
         }

@@ -85,6 +85,31 @@ public sealed class HostFindingTests
 
     [Fact]
     [Part(Parts.Slow)]
+    public async Task A_single_disk_is_named_and_counts_each_corrupt_blob_once()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var store = new TestDeployment(directory.Path);
+        await store.StartAsync();
+        foreach (var key in "abc")
+        {
+            await store.PutAsync($"{key}", new byte[300_000]);
+        }
+
+        // A damaged checksum page fails when the blob is opened, and damaged data when it is read.
+        foreach (var (index, blob) in InProcessCluster.BlobFiles(store).Index())
+        {
+            InProcessCluster.FlipBit(blob, offset: index == 0 ? 300_001 : 1000);
+        }
+
+        await store.Server.RunCommandAsync("check", "--deep");
+        await store.Server.RunCommandAsync("check", "--deep");
+
+        var finding = await store.Server.WaitForFindingAsync(StatusKinds.DiskErrors);
+        finding.Message.ShouldContain($"{store.Objects} has had 3 checksum errors");
+    }
+
+    [Fact]
+    [Part(Parts.Slow)]
     public async Task A_scrub_that_skipped_data_is_reported_until_one_reads_everything()
     {
         using var directory = new TemporaryDirectory();
