@@ -337,11 +337,13 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
         var path = directory.Path;
         if (content.Problem is not null || content.Identity is not { Id: var id })
         {
+            var offline = FindOffline(directory);
+            var name = offline?.Id.ToString() ?? path;
             return content.Problem
                 ?? (
-                    FindOffline(directory) is null && FindUnlocated(directory) is null
+                    offline is null && FindUnlocated(directory) is null
                         ? $"The directory is not a disk yet. To use it, run 'bleepstore disk add {path}'."
-                        : $"The directory has no {DiskIdentity.FileName}. Mount the disk, or run 'bleepstore disk replace {path}' if this is a new drive."
+                        : $"The directory has no {DiskIdentity.FileName}. Mount the disk, or run 'bleepstore disk replace {name}' if this is a new drive."
                 );
         }
 

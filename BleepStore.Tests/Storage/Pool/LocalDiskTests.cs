@@ -17,7 +17,7 @@ public sealed class LocalDiskTests : DiskContract
         await Disk.DeleteAsync(deleted, Token);
         Rig.Unmount("d");
         await Rig.ProbeUntilAsync(() =>
-            Disk.Status.Problem?.Contains("disk replace", StringComparison.Ordinal) == true
+            Disk.Status.Problem?.Contains($"disk replace {Disk.Id}", StringComparison.Ordinal) == true
         );
 
         Rig.Mount("d");
