@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Amazon.S3;
 using Amazon.S3.Model;
@@ -30,6 +31,34 @@ public sealed class ServerPageTests(ConsoleFixture bed) : ConsoleTest(bed)
         await Page.GetByRole(AriaRole.Link, new() { Name = "Configuration" }).ClickAsync();
         await Page.GetByLabel("Find a setting").FillAsync("auth.secret");
         await Row("auth.secret_key").GetByText("Hidden").WaitForAsync();
+    }
+
+    [Fact]
+    public async Task Two_stopped_nodes_are_one_problem_whose_effects_unfold()
+    {
+        const string Findings = """
+            [{"code":"node_unreachable","severity":"error","servers":[],"message":"Node b is down.","action":{"text":"Start it."}},
+            {"code":"node_unreachable","severity":"error","servers":[],"message":"Node c is down.","action":{"text":"Start it."}},
+            {"code":"disk_offline","caused_by":"node_unreachable","severity":"error","servers":[],"message":"<b>d1</b> is offline.","action":{"text":"Replace it."}}]
+            """;
+        var response = await Page.RunAndWaitForResponseAsync(() => SignInAsync("#/server/"), "**/admin/overview*");
+        var overview = JsonNode.Parse(await response.TextAsync())!;
+        overview["findings"] = JsonNode.Parse(Findings);
+        await Page.RouteAsync("**/admin/overview*", route =>
+            route.FulfillAsync(new() { ContentType = "application/json", Body = overview.ToJsonString() })
+        );
+
+        await Page.GetByRole(AriaRole.Link, new() { Name = "Jobs", Exact = true }).ClickAsync();
+        await Row("garbage_collection").WaitForAsync();
+        await Page.GoBackAsync();
+
+        var problem = Page.GetByRole(AriaRole.Region, new() { Name = "Problems" }).GetByRole(AriaRole.Listitem);
+        (await problem.InnerTextAsync()).ShouldMatch(
+            @"Node b is down\.\s+Node c is down\.\s+Start it\.\s+1 effect\s*$"
+        );
+        await problem.GetByText("1 effect").ClickAsync();
+        await problem.GetByText("<b>d1</b> is offline.").WaitForAsync();
+        (await FindBarriersAsync("effects")).ShouldBeEmpty();
     }
 
     [Fact]
