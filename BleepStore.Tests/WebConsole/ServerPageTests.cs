@@ -39,7 +39,8 @@ public sealed class ServerPageTests(ConsoleFixture bed) : ConsoleTest(bed)
         const string Findings = """
             [{"code":"node_unreachable","severity":"error","servers":[],"message":"Node b is down.","action":{"text":"Start it."}},
             {"code":"node_unreachable","severity":"error","servers":[],"message":"Node c is down.","action":{"text":"Start it."}},
-            {"code":"disk_offline","caused_by":"node_unreachable","severity":"error","servers":[],"message":"<b>d1</b> is offline.","action":{"text":"Replace it."}}]
+            {"code":"disk_offline","caused_by":"node_unreachable","severity":"error","servers":[],
+            "message":"<b>d1</b> is offline.","action":{"text":"Replace it."}}]
             """;
         var response = await Page.RunAndWaitForResponseAsync(() => SignInAsync("#/server/"), "**/admin/overview*");
         var overview = JsonNode.Parse(await response.TextAsync())!;
