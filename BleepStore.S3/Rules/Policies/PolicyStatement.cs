@@ -79,6 +79,12 @@ internal sealed record PolicyStatement
             return PrincipalMatch.None;
         }
 
+        // AWS has no such action, so a NotAction that withholds s3:ListBucket cannot be expected to name it (ADR 88).
+        if (Actions.IsNegated && Effect == PolicyEffect.Allow && policyRequest.Action == "s3:HeadBucket")
+        {
+            return PrincipalMatch.None;
+        }
+
         var match = Principals?.Match(policyRequest.Caller, evaluation) ?? PrincipalMatch.Direct;
         return match != PrincipalMatch.None && Conditions.All(condition => condition.IsSatisfied(evaluation))
             ? match
