@@ -20,6 +20,9 @@ internal sealed class EtcdAuthenticator(EtcdUser? user)
     private Task<string>? _login;
     private string? _latest;
 
+    /// <summary>True if the next request has to wait for a login.</summary>
+    public bool NeedsLogin => user is not null && Volatile.Read(ref _login) is not { IsCompletedSuccessfully: true };
+
     /// <summary>Returns the headers for a request, authenticating first if needed.</summary>
     /// <exception cref="RpcException">Authentication failed or the member is unreachable.</exception>
     public async ValueTask<Grpc.Core.Metadata?> GetHeadersAsync(

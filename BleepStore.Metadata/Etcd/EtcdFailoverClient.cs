@@ -509,7 +509,9 @@ internal sealed class EtcdFailoverClient : IDisposable
         var members = GetMembers();
         var member = members.Current;
         var failedOverAt = Interlocked.Read(ref _failedOverAt);
-        var isFailbackDue = member != 0 && _time.GetElapsedTime(failedOverAt) > FailbackInterval;
+
+        // Requests share a login, so one that the probe started on an unavailable member would fail them too.
+        var isFailbackDue = member != 0 && !_login.NeedsLogin && _time.GetElapsedTime(failedOverAt) > FailbackInterval;
         if (
             isFailbackDue
             && Interlocked.CompareExchange(ref _failedOverAt, _time.GetTimestamp(), failedOverAt) == failedOverAt

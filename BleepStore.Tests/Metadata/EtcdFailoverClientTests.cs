@@ -87,6 +87,8 @@ public sealed class EtcdFailoverClientTests
         using var members = new EtcdFailoverClient(options, time);
         near.DropEverything();
         await Should.ThrowAsync<RowStoreException>(() => AskAsync(members));
+        time.Advance(TimeSpan.FromMinutes(1));
+        (await AskAsync(members)).ShouldBe("only", "the login must not go to the silent member");
         near.Heal();
         near.Reset();
 
