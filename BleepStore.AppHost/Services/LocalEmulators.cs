@@ -18,6 +18,7 @@ internal static class LocalEmulators
         var s3 = builder
             .AddBleepStore(name, secretKey: builder.AddParameter($"{name}-secret-key", S3SecretKey, secret: true))
             .WithLoopbackEndpoint("s3", LoopbackPort.Allocate())
+            .WithLoopbackEndpoint("admin", LoopbackPort.Allocate())
             .WithParentBasedSampling();
         s3.AddBucket(bucketResource, Bucket);
         return s3;
