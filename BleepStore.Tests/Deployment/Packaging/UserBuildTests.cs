@@ -29,6 +29,7 @@ public sealed class UserBuildTests
             File.Copy(file, Path.Join(clone, RepositoryFiles.Relative(file)));
         }
 
+        File.Delete(Path.Join(clone, "Directory.Build.user.props"));
         await File.WriteAllTextAsync(directory.Join("nuget.config"), feeds, TestContext.Current.CancellationToken);
         string[] restore =
         [
