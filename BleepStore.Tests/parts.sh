@@ -87,7 +87,6 @@ run_each() {
 
 # run_parts PARTS ARGUMENT...
 # The cluster part mostly waits for elections and leases, so it runs beside the parts that start no cluster and inject no faults.
-# Those that keep every core busy come last.
 run_parts() {
     local part cluster='' beside='' after=''
     for part in $1; do
