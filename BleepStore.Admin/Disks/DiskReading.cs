@@ -139,9 +139,7 @@ internal sealed record DiskReading(
             (write, "write error"),
             (checksum, "checksum error"),
         ];
-        var found = counts
-            .Where(entry => entry.Count > 0)
-            .Select(entry => RedundancyText.Count(entry.Count, entry.Noun));
+        var found = counts.Where(entry => entry.Count > 0).Select(entry => Plural.Count(entry.Count, entry.Noun));
         return StatusKinds.DiskErrors.Create(
             $"The disk of {Status.Path} has had {string.Join(" and ", found)} since the server started."
         );

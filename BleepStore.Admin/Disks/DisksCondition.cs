@@ -69,7 +69,7 @@ internal sealed class DisksCondition(PoolObjectStorage pool, LocalDiskSet? local
         ];
         var found = string.Join(
             ", ",
-            counts.Where(entry => entry.Count > 0).Select(entry => RedundancyText.Count(entry.Count, entry.Noun))
+            counts.Where(entry => entry.Count > 0).Select(entry => Plural.Count(entry.Count, entry.Noun))
         );
         return status.Findings.IsEmpty && unusable == 0
             ? null

@@ -1,3 +1,4 @@
+using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Maintenance.MetadataLogs;
 using BleepStore.Maintenance.Snapshots;
@@ -84,11 +85,11 @@ internal static class MetadataReport
         var seconds = (long)window.TotalSeconds + 1;
         var age =
             seconds < 120
-                ? RedundancyText.Count(seconds, "second")
-                : RedundancyText.Count((long)Math.Round(window.TotalMinutes), "minute");
+                ? Plural.Count(seconds, "second")
+                : Plural.Count((long)Math.Round(window.TotalMinutes), "minute");
         return copies.Disks == 0
             ? $"It has one copy, in {location}, and does not survive the loss of that disk. No disk with a snapshot is online."
-            : $"It is stored in {location}, with snapshots on {RedundancyText.Count(copies.Disks, "disk")}. storage.metadata_log is off, so if the "
+            : $"It is stored in {location}, with snapshots on {Plural.Count(copies.Disks, "disk")}. storage.metadata_log is off, so if the "
                 + $"metadata is lost, 'bleepstore disk restore-metadata' recovers it, except for about the last {age} of changes.{DescribeSharing(copies)}";
     }
 

@@ -1,3 +1,4 @@
+using BleepStore.Common;
 using BleepStore.Configuration.Values;
 using BleepStore.Storage.Pool.Planning;
 using BleepStore.Storage.Pool.Status;
@@ -34,7 +35,7 @@ internal sealed record PlanView(
         ];
         var failures = string.Join(
             ", or ",
-            kinds.Where(kind => kind.IsShown).Select(kind => RedundancyText.Count(kind.Count, kind.Noun))
+            kinds.Where(kind => kind.IsShown).Select(kind => Plural.Count(kind.Count, kind.Noun))
         );
         var heldBack = plan.IsCodeHeldBack ? " A wider code would use less space, but survive fewer failures." : "";
         var movedSize = plan.Moves.Blobs > 0 ? $" ({ByteSizes.Describe(plan.Moves.Bytes)})" : "";
@@ -43,7 +44,7 @@ internal sealed record PlanView(
         [
             $"Redundancy:  Code {plan.Code} survives the loss of {failures}." + heldBack,
             $"Capacity:    About {ByteSizes.Describe(usable)} usable, {ByteSizes.Describe(plan.FreeBytes)} of it free.",
-            $"To move:     {RedundancyText.Count(plan.Moves.Blobs, "blob")}{movedSize}" + ending,
+            $"To move:     {Plural.Count(plan.Moves.Blobs, "blob")}{movedSize}" + ending,
         ];
         return new PlanView(
             plan.Code.ToString(),

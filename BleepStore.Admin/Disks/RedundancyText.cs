@@ -1,4 +1,5 @@
 using System.Globalization;
+using BleepStore.Common;
 using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Admin.Disks;
@@ -6,18 +7,15 @@ namespace BleepStore.Admin.Disks;
 /// <summary>Builds the sentences that tell operators which failures the object data and the metadata survive.</summary>
 internal static class RedundancyText
 {
-    public static string Count(long count, string noun) =>
-        string.Create(CultureInfo.InvariantCulture, $"{count:N0} {noun}{(count == 1 ? "" : "s")}");
-
     public static string OfPool(PoolStatus status, bool isCluster)
     {
         var code = status.Code;
         var survives = status.CurrentTolerance;
         var members = status.Disks.Where(disk => disk.State is DiskState.Active or DiskState.Failed).ToList();
-        var name = code.Data > 1 ? $"Erasure code {code}" : $"Code {code} ({Count(code.Width, "replica")})";
+        var name = code.Data > 1 ? $"Erasure code {code}" : $"Code {code} ({Plural.Count(code.Width, "replica")})";
         List<string> sentences =
         [
-            $"{name} on {Count(members.Count, "disk")} {Survives(survives.Disks, "disk")}{(survives == status.Tolerance ? "" : " at the moment")}.",
+            $"{name} on {Plural.Count(members.Count, "disk")} {Survives(survives.Disks, "disk")}{(survives == status.Tolerance ? "" : " at the moment")}.",
         ];
         if (survives.Devices < survives.Disks)
         {
@@ -42,7 +40,7 @@ internal static class RedundancyText
         )
         {
             var effect = status.Unreadable.Blobs > 0 ? "and some objects cannot be read" : "so redundancy is reduced";
-            sentences.Add($"{Count(offline, "disk")} {(offline == 1 ? "is" : "are")} offline, {effect}.");
+            sentences.Add($"{Plural.Count(offline, "disk")} {(offline == 1 ? "is" : "are")} offline, {effect}.");
         }
 
         if (status.UnderReplicated.Blobs > 0)
@@ -73,8 +71,8 @@ internal static class RedundancyText
         var spare = up.Length - quorum;
         var down = voters.Length - up.Length;
         var lost = 0;
-        var text = $"It is replicated on {Count(voters.Length, "node")} and needs a quorum of {quorum}";
-        var outage = $"{Count(down, "node")} {(down == 1 ? "is" : "are")} unreachable";
+        var text = $"It is replicated on {Plural.Count(voters.Length, "node")} and needs a quorum of {quorum}";
+        var outage = $"{Plural.Count(down, "node")} {(down == 1 ? "is" : "are")} unreachable";
         if (spare < 0)
         {
             return $"{text}. {outage}, so the cluster has no quorum.";
@@ -94,5 +92,5 @@ internal static class RedundancyText
     }
 
     public static string Survives(int count, string noun) =>
-        count <= 0 ? $"does not survive the loss of a {noun}" : $"survives the loss of any {Count(count, noun)}";
+        count <= 0 ? $"does not survive the loss of a {noun}" : $"survives the loss of any {Plural.Count(count, noun)}";
 }

@@ -312,7 +312,7 @@ internal sealed class OverviewReader(
         {
             findings.Add(
                 StatusKinds.EventsUndelivered.Create(
-                    $"{RedundancyText.Count(events.DeadLetters, "event")} could not be delivered."
+                    $"{Plural.Count(events.DeadLetters, "event")} could not be delivered."
                 )
             );
         }

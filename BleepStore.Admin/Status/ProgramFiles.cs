@@ -1,4 +1,3 @@
-using BleepStore.Admin.Disks;
 using BleepStore.Admin.Observability.Health;
 using BleepStore.Admin.Observability.Metrics;
 using BleepStore.Common;
@@ -35,7 +34,7 @@ internal sealed class ProgramFiles : IFindingSource
             return [];
         }
 
-        var others = changed.Length > 1 ? $" and {RedundancyText.Count(changed.Length - 1, "other file")}" : "";
+        var others = changed.Length > 1 ? $" and {Plural.Count(changed.Length - 1, "other file")}" : "";
         return
         [
             StatusKinds.ProgramReplaced.Create(

@@ -77,7 +77,7 @@ internal sealed record RedundancySummary(string Level, string Summary)
 
         if (nodes > 0 && options.Metadata.HoldsCluster)
         {
-            return new("protected", $"Object data survives the loss of any {RedundancyText.Count(nodes, "node")}");
+            return new("protected", $"Object data survives the loss of any {Plural.Count(nodes, "node")}");
         }
 
         if (nodes > 0)
@@ -87,7 +87,7 @@ internal sealed record RedundancySummary(string Level, string Summary)
 
         return new(
             "protected",
-            $"{(view.MetadataLog is null ? "Object data" : "The store")} survives the loss of any {RedundancyText.Count(disks, "disk")}"
+            $"{(view.MetadataLog is null ? "Object data" : "The store")} survives the loss of any {Plural.Count(disks, "disk")}"
         );
     }
 
@@ -114,7 +114,7 @@ internal sealed record RedundancySummary(string Level, string Summary)
         );
 
     private static RedundancySummary SurvivesNodes(int nodes) =>
-        new("protected", $"The store survives the loss of any {RedundancyText.Count(nodes, "node")}");
+        new("protected", $"The store survives the loss of any {Plural.Count(nodes, "node")}");
 
     private static bool HasLostNode(ClusterStatus? cluster) =>
         cluster?.Nodes.Any(node => node.State == "unreachable") == true;

@@ -1,4 +1,3 @@
-using BleepStore.Admin.Disks;
 using BleepStore.Common;
 using BleepStore.Transfer.Replication;
 
@@ -48,7 +47,7 @@ internal static class ReplicationFindings
 
         if (status.Differing > 0)
         {
-            var keys = RedundancyText.Count(status.Differing, "key");
+            var keys = Plural.Count(status.Differing, "key");
             yield return StatusKinds.ReplicationKeysDiffer.Create($"{subject} leaves {keys} different.", status.Bucket);
         }
     }

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using BleepStore.Admin.Disks;
 using BleepStore.Admin.Observability.Health;
 using BleepStore.Common;
 using BleepStore.Metadata;
@@ -97,7 +96,7 @@ internal sealed class RequestFailures(TimeProvider time) : IRequestObserver, IFi
     {
         var counts = latestFirst
             .Take(MaxNamedOperations)
-            .Select(entry => RedundancyText.Count(entry.Value.Count, $"{entry.Key} request"));
+            .Select(entry => Plural.Count(entry.Value.Count, $"{entry.Key} request"));
         var others = latestFirst.Length > MaxNamedOperations ? " and others" : "";
         var last = latestFirst[0].Value.Last;
         var finding = StatusKinds.RequestsFailing.Create(

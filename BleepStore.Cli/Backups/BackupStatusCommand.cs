@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
 using BleepStore.Cli.Disks;
+using BleepStore.Cli.Printing;
 using BleepStore.Common;
 using BleepStore.Provisioning.Startup;
 
@@ -60,7 +61,7 @@ internal sealed class BackupStatusCommand(CommandBuilder cli)
             '\n',
             lines
                 .Where(line => line.Text is not null)
-                .Select(line => $"{line.Label, -13}{DiskTable.Escape(line.Text!).TrimEnd()}")
+                .Select(line => $"{line.Label, -13}{TerminalText.Escape(line.Text!).TrimEnd()}")
         );
     }
 }

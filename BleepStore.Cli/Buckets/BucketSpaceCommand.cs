@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
-using BleepStore.Cli.Disks;
+using BleepStore.Cli.Printing;
 using BleepStore.Configuration.Values;
 
 namespace BleepStore.Cli.Buckets;
@@ -34,7 +34,7 @@ internal sealed class BucketSpaceCommand(CommandBuilder cli)
             ("(files at this level)", view.Files),
         ];
         var rows = view
-            .Folders.Select(row => (Name: DiskTable.Escape(row.Prefix), Row: row))
+            .Folders.Select(row => (Name: TerminalText.Escape(row.Prefix), Row: row))
             .Concat(rest.Where(item => item.Row.TotalBytes > 0))
             .Append((Name: "(total)", Row: view.Total))
             .Select(item =>

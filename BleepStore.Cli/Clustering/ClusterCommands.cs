@@ -7,6 +7,7 @@ using BleepStore.Cli.Connection;
 using BleepStore.Cli.Declarations;
 using BleepStore.Cli.Disks;
 using BleepStore.Cli.Migration;
+using BleepStore.Cli.Printing;
 using BleepStore.Cluster;
 using BleepStore.Common;
 using BleepStore.Configuration;
@@ -262,7 +263,7 @@ internal sealed class ClusterCommands(CommandBuilder cli)
         {
             throw new CommandException(
                 ExitCodes.Failure,
-                DiskTable.Escape(
+                TerminalText.Escape(
                     $"{address} is already the member {atAddress.Id}, so no node would be added. Check the address. "
                 )
                     + (old is null ? "" : "If that node is the replacement, use 'bleepstore cluster remove'. ")
@@ -280,7 +281,7 @@ internal sealed class ClusterCommands(CommandBuilder cli)
         if (old is null && added is not null)
         {
             await cli.Errors.WriteLineAsync(
-                DiskTable.Escape(
+                TerminalText.Escape(
                     $"bleepstore: warning: {name} is not a member, and {address} already is. Nothing was changed."
                 )
             );
@@ -371,7 +372,7 @@ internal sealed class ClusterCommands(CommandBuilder cli)
             ];
             foreach (var line in lines.Except(reported, StringComparer.Ordinal))
             {
-                await cli.Errors.WriteLineAsync($"bleepstore: {DiskTable.Escape(line)}");
+                await cli.Errors.WriteLineAsync($"bleepstore: {TerminalText.Escape(line)}");
             }
 
             reported = lines;

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using BleepStore.Admin.Disks;
-using BleepStore.Cli.Disks;
+using BleepStore.Cli.Printing;
 
 namespace BleepStore.Cli.Declarations;
 
@@ -20,12 +20,12 @@ internal sealed class PlanOptions(CommandBuilder cli)
     {
         foreach (var line in plan.Summary)
         {
-            await output.WriteLineAsync(DiskTable.Escape(line));
+            await output.WriteLineAsync(TerminalText.Escape(line));
         }
 
         foreach (var warning in plan.Warnings)
         {
-            await cli.Errors.WriteLineAsync($"bleepstore: warning: {DiskTable.Escape(warning)}");
+            await cli.Errors.WriteLineAsync($"bleepstore: warning: {TerminalText.Escape(warning)}");
         }
     }
 }

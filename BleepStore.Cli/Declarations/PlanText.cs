@@ -1,4 +1,4 @@
-using BleepStore.Admin.Disks;
+using BleepStore.Common;
 using BleepStore.Provisioning.Store.Declarations;
 
 namespace BleepStore.Cli.Declarations;
@@ -44,14 +44,12 @@ internal static class PlanText
     {
         var atLeast = impact.IsComplete ? "" : "at least ";
         var versions =
-            impact.NoncurrentVersions > 0
-                ? $", {RedundancyText.Count(impact.NoncurrentVersions, "noncurrent version")}"
-                : "";
-        var uploads = impact.Uploads > 0 ? $", {RedundancyText.Count(impact.Uploads, "upload")}" : "";
+            impact.NoncurrentVersions > 0 ? $", {Plural.Count(impact.NoncurrentVersions, "noncurrent version")}" : "";
+        var uploads = impact.Uploads > 0 ? $", {Plural.Count(impact.Uploads, "upload")}" : "";
         return (
                 impact is { IsComplete: false, Objects: 0 }
                     ? "affects none of the objects that were counted before the limit"
-                    : $"affects {atLeast}{RedundancyText.Count(impact.Objects, "object")}"
+                    : $"affects {atLeast}{Plural.Count(impact.Objects, "object")}"
             )
             + versions
             + uploads

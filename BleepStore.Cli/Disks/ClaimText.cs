@@ -1,4 +1,5 @@
-using BleepStore.Admin.Disks;
+using BleepStore.Cli.Printing;
+using BleepStore.Common;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Moves;
 
@@ -8,7 +9,7 @@ namespace BleepStore.Cli.Disks;
 internal static class ClaimText
 {
     public static string Format(ClaimReport report) =>
-        string.Join(Environment.NewLine, ListLines(report).Select(DiskTable.Escape));
+        string.Join(Environment.NewLine, ListLines(report).Select(TerminalText.Escape));
 
     private static IEnumerable<string> ListLines(ClaimReport report)
     {
@@ -85,7 +86,7 @@ internal static class ClaimText
     private static string DescribeRange(string[] snapshots) =>
         snapshots is [var only]
             ? $"snapshot {only}"
-            : $"{RedundancyText.Count(snapshots.Length, "snapshot")}, from {snapshots[0]} to {snapshots[^1]}";
+            : $"{Plural.Count(snapshots.Length, "snapshot")}, from {snapshots[0]} to {snapshots[^1]}";
 
     private static string Choose(ClaimReport report, string done, string planned) => report.DryRun ? planned : done;
 }

@@ -7,6 +7,7 @@ using BleepStore.Admin.Routes;
 using BleepStore.Cli.Clustering;
 using BleepStore.Cli.Connection;
 using BleepStore.Cli.Declarations;
+using BleepStore.Cli.Printing;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Values;
@@ -271,7 +272,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
 
         if (disk.Warning is { } warning)
         {
-            return cli.Errors.WriteLineAsync($"bleepstore: warning: {DiskTable.Escape(warning)}");
+            return cli.Errors.WriteLineAsync($"bleepstore: warning: {TerminalText.Escape(warning)}");
         }
 
         return Task.CompletedTask;
@@ -281,7 +282,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
         cli.PrintAsync(
             parsed.GetValue(_json) ? json
             : parsed.GetValue(_plan.DryRun) ? PlanOptions.NothingChanged
-            : DiskTable.Escape(text)
+            : TerminalText.Escape(text)
         );
 
     private TimeSpan ReadTimeout(ParseResult parsed) =>
@@ -342,7 +343,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
 
                 foreach (var line in lines.Except(reported, StringComparer.Ordinal))
                 {
-                    await cli.Errors.WriteLineAsync($"bleepstore: waiting: {DiskTable.Escape(line)}");
+                    await cli.Errors.WriteLineAsync($"bleepstore: waiting: {TerminalText.Escape(line)}");
                 }
 
                 reported = lines;

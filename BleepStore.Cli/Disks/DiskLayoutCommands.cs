@@ -2,6 +2,7 @@ using System.CommandLine;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
 using BleepStore.Cli.Declarations;
+using BleepStore.Cli.Printing;
 using BleepStore.Configuration;
 
 namespace BleepStore.Cli.Disks;
@@ -47,7 +48,9 @@ internal sealed class DiskLayoutCommands(CommandBuilder cli, Option<bool> json)
         return await cli.PrintAsync(
             parsed.GetValue(json) ? response
             : request.DryRun ? PlanOptions.NothingChanged
-            : DiskTable.Escape($"The erasure code is {plan.Code}. Follow the conversion with 'bleepstore disk list'.")
+            : TerminalText.Escape(
+                $"The erasure code is {plan.Code}. Follow the conversion with 'bleepstore disk list'."
+            )
         );
     }
 
@@ -62,7 +65,7 @@ internal sealed class DiskLayoutCommands(CommandBuilder cli, Option<bool> json)
         };
         var (status, response) = await client.CallAsync(route.Call(), cancellationToken);
         return await cli.PrintAsync(
-            parsed.GetValue(json) ? response : DiskTable.Escape($"Rebalancing: {DiskTable.Describe(status)}")
+            parsed.GetValue(json) ? response : TerminalText.Escape($"Rebalancing: {DiskTable.Describe(status)}")
         );
     }
 }

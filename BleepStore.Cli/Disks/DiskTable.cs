@@ -1,7 +1,8 @@
 using System.Globalization;
 using BleepStore.Admin.Disks;
+using BleepStore.Cli.Printing;
+using BleepStore.Common;
 using BleepStore.Configuration.Values;
-using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage.Pool.Repair;
 using BleepStore.Storage.Pool.Status;
 
@@ -10,8 +11,6 @@ namespace BleepStore.Cli.Disks;
 /// <summary>Formats the output of <c>disk list</c>.</summary>
 internal static class DiskTable
 {
-    private const int MaxLineLength = 8192;
-
     public static string Format(DisksView view)
     {
         var hasZones = Array.Exists(view.Disks, disk => disk.Zone is not null);
@@ -50,10 +49,7 @@ internal static class DiskTable
         ];
         List<string> lines =
         [
-            .. rows.Select(row =>
-                string.Join("  ", row.Select((cell, column) => cell.PadRight(rows.Max(other => other[column].Length))))
-                    .TrimEnd()
-            ),
+            .. TextTable.Align(rows),
             "",
             $"Object data: {view.Redundancy.ObjectData}",
             $"Metadata:    {view.Redundancy.Metadata}",
@@ -100,7 +96,7 @@ internal static class DiskTable
 
         return string.Join(
             Environment.NewLine,
-            lines.Concat(view.Problems.Select(problem => $"Problem:     {problem}")).Select(Escape)
+            lines.Concat(view.Problems.Select(problem => $"Problem:     {problem}")).Select(TerminalText.Escape)
         );
     }
 
@@ -112,13 +108,10 @@ internal static class DiskTable
         + (repair.Progress is { } progress ? Describe(progress) : "");
 
     public static string Describe(RebalanceStatus status) =>
-        $"{status.State}. Disk usage differs by {RedundancyText.Count(status.GapPercent, "percentage point")}. {status.Reason}".TrimEnd();
+        $"{status.State}. Disk usage differs by {Plural.Count(status.GapPercent, "percentage point")}. {status.Reason}".TrimEnd();
 
     public static string Time(DateTimeOffset time) =>
         time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture);
-
-    /// <summary>Escapes control characters in a path or message, so that the terminal does not interpret them.</summary>
-    public static string Escape(string line) => line.Any(char.IsControl) ? LogText.Escape(line, MaxLineLength) : line;
 
     private static string Describe(RepairEstimate progress)
     {
@@ -126,9 +119,9 @@ internal static class DiskTable
         var left = progress.RemainingSeconds switch
         {
             null => "",
-            < 120 and { } seconds => $", about {RedundancyText.Count(seconds, "second")} left",
-            < 7200 and { } seconds => $", about {RedundancyText.Count(seconds / 60, "minute")} left",
-            { } seconds => $", about {RedundancyText.Count(seconds / 3600, "hour")} left",
+            < 120 and { } seconds => $", about {Plural.Count(seconds, "second")} left",
+            < 7200 and { } seconds => $", about {Plural.Count(seconds / 60, "minute")} left",
+            { } seconds => $", about {Plural.Count(seconds / 3600, "hour")} left",
         };
         return string.Create(
             CultureInfo.InvariantCulture,
@@ -152,5 +145,5 @@ internal static class DiskTable
     private static string Size(long? bytes) => bytes is { } known ? ByteSizes.Describe(known) : "-";
 
     private static string Tally(BlobTally tally) =>
-        RedundancyText.Count(tally.Blobs, "blob") + (tally.Blobs > 0 ? $" ({Size(tally.Bytes)})" : "");
+        Plural.Count(tally.Blobs, "blob") + (tally.Blobs > 0 ? $" ({Size(tally.Bytes)})" : "");
 }

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
-using BleepStore.Admin.Disks;
 using BleepStore.Cli.Printing;
+using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
 using BleepStore.Maintenance.Ownership;
@@ -136,9 +136,9 @@ internal sealed class RestoreMetadataCommand(CommandBuilder cli)
 
     private static string Describe(RecoveredMetadata restored)
     {
-        var log = restored.Info.Log is null ? "" : $" and {RedundancyText.Count(restored.Commits, "log record")}";
+        var log = restored.Info.Log is null ? "" : $" and {Plural.Count(restored.Commits, "log record")}";
         var summary =
-            $"Restored the metadata as of {DiskTable.Time(restored.Time)} from {DiskTable.Escape(restored.Directory)}{log}.";
+            $"Restored the metadata as of {DiskTable.Time(restored.Time)} from {TerminalText.Escape(restored.Directory)}{log}.";
         return restored.IsComplete
             ? $"{summary}{Environment.NewLine}Every acknowledged change in the log was restored."
             : $"""
@@ -148,7 +148,7 @@ internal sealed class RestoreMetadataCommand(CommandBuilder cli)
                 """;
     }
 
-    private void Warn(string message) => cli.Errors.WriteLine($"bleepstore: warning: {DiskTable.Escape(message)}");
+    private void Warn(string message) => cli.Errors.WriteLine($"bleepstore: warning: {TerminalText.Escape(message)}");
 
     /// <summary>The JSON output of the command.</summary>
     /// <param name="Time">The time of the last restored change.</param>

@@ -59,7 +59,7 @@ internal sealed class StalledRepair
             )
             : new CommandException(
                 ExitCodes.Failure,
-                $"The online disks hold too few shards to move or rebuild {RedundancyText.Count(stranded, "blob")}. "
+                $"The online disks hold too few shards to move or rebuild {Plural.Count(stranded, "blob")}. "
                     + "The work continues when the offline disks return. If they are permanently lost, "
                     + "list the affected objects with 'bleepstore check', and delete them or upload them again."
             );

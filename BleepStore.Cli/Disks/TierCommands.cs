@@ -65,7 +65,7 @@ internal sealed class TierCommands(CommandBuilder cli)
     private static string Describe(long versions, long bytes) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"{versions} {(versions == 1 ? "version" : "versions")} ({ByteSizes.Describe(bytes)})"
+            $"{versions} {Plural.Noun(versions, "version")} ({ByteSizes.Describe(bytes)})"
         );
 
     private static string Describe(RecallProgress progress) =>

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
-using BleepStore.Cli.Disks;
+using BleepStore.Cli.Printing;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Coordination;
 using BleepStore.Common;
@@ -176,7 +176,7 @@ internal sealed class ConversionCommands(CommandBuilder cli)
                     _ when !wasConfirmed && !isForced && current.ListBefore(NodeStage.Serving) is [_, ..] absent =>
                         throw new CommandException(
                             ExitCodes.Failure,
-                            DiskTable.Escape(
+                            TerminalText.Escape(
                                 $"These nodes have not started with the database: {string.Join(", ", absent)}. Start them, or use --force."
                             )
                         ),
@@ -191,7 +191,7 @@ internal sealed class ConversionCommands(CommandBuilder cli)
         {
             throw new CommandException(
                 ExitCodes.Failure,
-                DiskTable.Escape(
+                TerminalText.Escape(
                     $"The conversion is confirmed, but these nodes have not resumed writes: {string.Join(", ", late)}. Check that they run."
                 )
             );
@@ -237,7 +237,7 @@ internal sealed class ConversionCommands(CommandBuilder cli)
             "Undid the conversion. "
                 + (
                     late.Length > 0
-                        ? DiskTable.Escape(
+                        ? TerminalText.Escape(
                             $"Also run this command on the nodes that are not running: {string.Join(", ", late)}. "
                         )
                         : ""

@@ -1,11 +1,11 @@
 using System.CommandLine;
 using Amazon.Runtime;
+using BleepStore.Cli.Printing;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sources;
 using BleepStore.Minio.Drives;
 using BleepStore.Minio.Drives.Formats;
 using BleepStore.Minio.Drives.Responses;
-using BleepStore.S3.Wire.Protocol;
 using BleepStore.Transfer.Remote;
 
 namespace BleepStore.Cli.Migration;
@@ -13,8 +13,6 @@ namespace BleepStore.Cli.Migration;
 /// <summary>The <c>--from</c> option of the import commands, which names the drives of a stopped MinIO.</summary>
 internal sealed class DriveOption(CommandBuilder cli)
 {
-    private const int MaxLineLength = 4096;
-
     public Option<string[]> Option { get; } =
         new("--from")
         {
@@ -24,9 +22,6 @@ internal sealed class DriveOption(CommandBuilder cli)
             Arity = ArgumentArity.OneOrMore,
             AllowMultipleArgumentsPerToken = true,
         };
-
-    /// <summary>Escapes a message that contains names from the drives.</summary>
-    public static string Escape(string message) => LogText.Escape(message, MaxLineLength);
 
     /// <summary>Returns a SOURCE argument that follows the drives, which the parser takes for one of them.</summary>
     public string? FindSource(ParseResult parsed) =>
@@ -52,12 +47,12 @@ internal sealed class DriveOption(CommandBuilder cli)
         try
         {
             return MinioDrives.Open(FindSource(parsed) is null ? paths : paths[..^1], ReadKey(), warning =>
-                writeLine($"bleepstore: warning: {Escape(warning)}")
+                writeLine($"bleepstore: warning: {TerminalText.Excerpt(warning)}")
             );
         }
         catch (Exception e) when (Drive.IsFault(e))
         {
-            throw new ConfigurationException($"Nothing was imported. {Escape(e.Message)}");
+            throw new ConfigurationException($"Nothing was imported. {TerminalText.Excerpt(e.Message)}");
         }
     }
 

@@ -2,20 +2,18 @@ using System.CommandLine;
 using System.Globalization;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
+using BleepStore.Cli.Printing;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Minio.Drives;
 using BleepStore.Minio.Import;
 using BleepStore.Provisioning.Startup;
-using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Cli.Migration;
 
 /// <summary>The <c>import iam</c> command, which sends a MinIO IAM export to the running server and prints the report.</summary>
 internal sealed class ImportIamCommand(CommandBuilder cli)
 {
-    private const int MaxLineLength = 4096;
-
     private readonly Argument<string?> _archive = new("ARCHIVE")
     {
         Description = "ZIP file written by 'mc admin cluster iam export'. Omit it if you use --from",
@@ -94,7 +92,7 @@ internal sealed class ImportIamCommand(CommandBuilder cli)
     {
         foreach (var line in lines)
         {
-            await writer.WriteLineAsync($"{label} {LogText.Escape(line, MaxLineLength)}");
+            await writer.WriteLineAsync($"{label} {TerminalText.Excerpt(line)}");
         }
     }
 
@@ -116,7 +114,7 @@ internal sealed class ImportIamCommand(CommandBuilder cli)
         {
             throw new CommandException(
                 ExitCodes.Failure,
-                $"No identity was imported, because a partial import could omit a Deny. {DriveOption.Escape(e.Message)}",
+                $"No identity was imported, because a partial import could omit a Deny. {TerminalText.Excerpt(e.Message)}",
                 e
             );
         }

@@ -1,6 +1,6 @@
 using BleepStore.Admin.Observability.Health;
 using BleepStore.Admin.Status;
-using BleepStore.Cli.Disks;
+using BleepStore.Cli.Printing;
 using BleepStore.Common;
 
 namespace BleepStore.Cli.Monitoring;
@@ -24,7 +24,7 @@ internal static class FindingLines
             var effects = explained.Add(code) ? Array.FindAll(findings, finding => finding.CausedBy == code) : [];
             var severity = problem.Concat(effects).MinBy(FindingList.RankOf)!.Severity;
             var servers = NameServers(problem);
-            lines.Add(DiskTable.Escape($"{severity.ToUpperInvariant()} {code}{servers}"));
+            lines.Add(TerminalText.Escape($"{severity.ToUpperInvariant()} {code}{servers}"));
             foreach (var cause in problem)
             {
                 var isShared = cause.Servers.Length == 0 || NameServers([cause]) == servers;
@@ -32,7 +32,7 @@ internal static class FindingLines
             }
 
             // A wrapped command could not be pasted.
-            lines.Add(DiskTable.Escape($"  Next: {action}"));
+            lines.Add(TerminalText.Escape($"  Next: {action}"));
             AddEffects(effects);
         }
 

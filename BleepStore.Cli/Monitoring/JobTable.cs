@@ -1,7 +1,8 @@
 using System.Globalization;
-using BleepStore.Admin.Disks;
 using BleepStore.Admin.Status;
 using BleepStore.Cli.Disks;
+using BleepStore.Cli.Printing;
+using BleepStore.Common;
 
 namespace BleepStore.Cli.Monitoring;
 
@@ -42,18 +43,7 @@ internal static class JobTable
                     ]
             ),
         ];
-        return string.Join(
-            Environment.NewLine,
-            rows.Select(row =>
-                DiskTable.Escape(
-                    string.Join(
-                            "  ",
-                            row.Select((cell, column) => cell.PadRight(rows.Max(other => other[column].Length)))
-                        )
-                        .TrimEnd()
-                )
-            )
-        );
+        return string.Join(Environment.NewLine, TextTable.Align(rows).Select(TerminalText.Escape));
     }
 
     private static string Describe(JobView job)
@@ -62,7 +52,7 @@ internal static class JobTable
         var name = job.Server is null ? job.Name : $"{job.Name} on {job.Server}";
         return job.State == "stalled"
             ? $"{name} has stalled: {success}."
-            : $"{name} is {job.State}: {RedundancyText.Count(job.ConsecutiveFailures, "consecutive failure")}, "
-                + $"{(job.FailedItems > 0 ? $"{RedundancyText.Count(job.FailedItems, "failed item")}, " : "")}{success}. Last error: {job.LastError}";
+            : $"{name} is {job.State}: {Plural.Count(job.ConsecutiveFailures, "consecutive failure")}, "
+                + $"{(job.FailedItems > 0 ? $"{Plural.Count(job.FailedItems, "failed item")}, " : "")}{success}. Last error: {job.LastError}";
     }
 }

@@ -5,7 +5,7 @@ using BleepStore.Admin.Routes;
 using BleepStore.Admin.Status;
 using BleepStore.Cli.Clustering;
 using BleepStore.Cli.Connection;
-using BleepStore.Cli.Disks;
+using BleepStore.Cli.Printing;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Values;
@@ -214,7 +214,7 @@ internal sealed class StatusCommand(CommandBuilder cli)
 
                 foreach (var obstacle in obstacles.Except(reported, StringComparer.Ordinal))
                 {
-                    await cli.Errors.WriteLineAsync($"bleepstore: waiting: {DiskTable.Escape(obstacle)}");
+                    await cli.Errors.WriteLineAsync($"bleepstore: waiting: {TerminalText.Escape(obstacle)}");
                 }
 
                 reported = obstacles;
@@ -225,7 +225,7 @@ internal sealed class StatusCommand(CommandBuilder cli)
         {
             throw new CommandException(
                 ExitCodes.Failure,
-                $"It did not become safe to restart a server within {Durations.Format(timeout)}. {DiskTable.Escape(reported.FirstOrDefault() ?? "")}".TrimEnd(),
+                $"It did not become safe to restart a server within {Durations.Format(timeout)}. {TerminalText.Escape(reported.FirstOrDefault() ?? "")}".TrimEnd(),
                 e
             );
         }

@@ -1,5 +1,5 @@
-using BleepStore.Admin.Disks;
-using BleepStore.Cli.Disks;
+using BleepStore.Cli.Printing;
+using BleepStore.Common;
 
 namespace BleepStore.Cli.Monitoring;
 
@@ -16,7 +16,7 @@ internal static class StatusLayout
     public static IEnumerable<string> Wrap(string text)
     {
         var line = "";
-        foreach (var word in DiskTable.Escape(text).Split(' '))
+        foreach (var word in TerminalText.Escape(text).Split(' '))
         {
             if (line.Length > 0 && line.Length + 1 + word.Length > TextWidth)
             {
@@ -33,9 +33,9 @@ internal static class StatusLayout
     public static string Age(long seconds) =>
         seconds switch
         {
-            < 120 => RedundancyText.Count(seconds, "second"),
-            < 2 * 3600 => RedundancyText.Count(seconds / 60, "minute"),
-            < 2 * 86_400 => RedundancyText.Count(seconds / 3600, "hour"),
-            _ => RedundancyText.Count(seconds / 86_400, "day"),
+            < 120 => Plural.Count(seconds, "second"),
+            < 2 * 3600 => Plural.Count(seconds / 60, "minute"),
+            < 2 * 86_400 => Plural.Count(seconds / 3600, "hour"),
+            _ => Plural.Count(seconds / 86_400, "day"),
         };
 }

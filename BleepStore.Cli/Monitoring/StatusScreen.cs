@@ -3,6 +3,7 @@ using BleepStore.Admin.Disks;
 using BleepStore.Admin.Observability;
 using BleepStore.Admin.Status;
 using BleepStore.Cli.Disks;
+using BleepStore.Cli.Printing;
 using BleepStore.Cluster;
 using BleepStore.Common;
 using BleepStore.Configuration.Values;
@@ -24,19 +25,19 @@ internal static class StatusScreen
         var nodes = view.Cluster is { } cluster ? Describe(cluster) : null;
         var disks = view.Disks is { Code: not null } pool ? Describe(pool) : [];
         var stored = view.Usage is { } usage
-            ? $"{Size(usage.Bytes)} in {Count(usage.Objects, "object")} and {Count(usage.Buckets, "bucket")} (the size includes old versions)"
+            ? $"{Size(usage.Bytes)} in {Plural.Count(usage.Objects, "object")} and {Plural.Count(usage.Buckets, "bucket")} (the size includes old versions)"
             : "Unknown";
         var space = view.Capacity is { } capacity ? Describe(capacity) : ["Unknown"];
         string?[] protection = view is { Redundancy: { } redundancy, Disks.Redundancy: { } details }
             ? [redundancy.Summary, $"Object data: {details.ObjectData}", $"Metadata: {details.Metadata}"]
             : ["Unknown"];
         var metadataLog = view.Disks?.MetadataLog is { } log
-            ? $"{Size(log.Bytes)} of metadata changes since the snapshot, on {Count(log.Disks.Length, "disk")}"
+            ? $"{Size(log.Bytes)} of metadata changes since the snapshot, on {Plural.Count(log.Disks.Length, "disk")}"
             : null;
         var repairState = view.Disks?.Repair is { } repair ? DiskTable.Describe(repair) : null;
         var rebalancingState = view.Disks?.Rebalancing is { } rebalancing ? DiskTable.Describe(rebalancing) : null;
         var events = view.Backlog is { PendingEvents: { } pending, DeadLetters: { } dead }
-            ? $"{Count(pending, "event")} pending, {Count(dead, "dead letter")}"
+            ? $"{Plural.Count(pending, "event")} pending, {Plural.Count(dead, "dead letter")}"
             : "Unknown";
         var replicationLines = view.Replication is { } replication ? Describe(replication) : [];
         var jobLines = view.Jobs is { Length: > 0 } jobs ? JobTable.Summarize(jobs) : [];
@@ -84,10 +85,10 @@ internal static class StatusScreen
     {
         if (health != OverviewView.Healthy)
         {
-            return DiskTable.Escape(health.ToUpperInvariant());
+            return TerminalText.Escape(health.ToUpperInvariant());
         }
 
-        return findings.Length == 0 ? "Healthy" : $"Healthy, with {Count(findings.Length, "warning")}";
+        return findings.Length == 0 ? "Healthy" : $"Healthy, with {Plural.Count(findings.Length, "warning")}";
     }
 
     private static string[] DescribeServers(KnownServer[] servers) =>
@@ -148,11 +149,11 @@ internal static class StatusScreen
     }
 
     private static string Describe(TierView tier) =>
-        $"{tier.Name}{DescribeState(tier)}: {Size(tier.Bytes)} in {Count(tier.Versions, "version")}, "
+        $"{tier.Name}{DescribeState(tier)}: {Size(tier.Bytes)} in {Plural.Count(tier.Versions, "version")}, "
         + (
             tier.BacklogVersions == 0
                 ? "no backlog"
-                : $"{Size(tier.BacklogBytes)} in {Count(tier.BacklogVersions, "version")} due to move there"
+                : $"{Size(tier.BacklogBytes)} in {Plural.Count(tier.BacklogVersions, "version")} due to move there"
         );
 
     private static string DescribeState(TierView tier) =>
@@ -172,7 +173,7 @@ internal static class StatusScreen
         var failing = pool.Disks.Where(disk => disk.ReadErrors + disk.WriteErrors + disk.ChecksumErrors > 0).ToList();
         if (failing.Count > 0)
         {
-            yield return $"Errors on {Count(failing.Count, "disk")}: {failing.Sum(disk => disk.ReadErrors)} read, "
+            yield return $"Errors on {Plural.Count(failing.Count, "disk")}: {failing.Sum(disk => disk.ReadErrors)} read, "
                 + $"{failing.Sum(disk => disk.WriteErrors)} write, {failing.Sum(disk => disk.ChecksumErrors)} checksum.";
         }
     }
@@ -211,7 +212,7 @@ internal static class StatusScreen
         var recoveryPoint = replication.RecoveryPoint is { } point ? DiskTable.Time(point) : "unknown";
         var differing =
             replication.Differing > 0
-                ? $", {Count(replication.Differing, "key")} differing (see 'bleepstore replication status')"
+                ? $", {Plural.Count(replication.Differing, "key")} differing (see 'bleepstore replication status')"
                 : "";
         return
         [
@@ -220,14 +221,14 @@ internal static class StatusScreen
                 replication
                     .States.OrderBy(state => state.Key, StringComparer.Ordinal)
                     .Select(state =>
-                        $"{Count(state.Value, "destination")} {(state.Key == "outage" ? "unavailable" : state.Key)}"
+                        $"{Plural.Count(state.Value, "destination")} {(state.Key == "outage" ? "unavailable" : state.Key)}"
                     )
             ),
-            $"{DescribePending(replication)}, {Count(replication.Failed, "failure")}, "
+            $"{DescribePending(replication)}, {Plural.Count(replication.Failed, "failure")}, "
                 + $"recovery point {recoveryPoint}"
                 + differing,
             .. replication.Unverified.Length > 0
-                ? [$"NOT VERIFIED: {Count(replication.Unverified.Length, "destination")}"]
+                ? [$"NOT VERIFIED: {Plural.Count(replication.Unverified.Length, "destination")}"]
                 : Array.Empty<string>(),
         ];
     }
@@ -235,12 +236,10 @@ internal static class StatusScreen
     private static string DescribePending(ReplicationSummary replication) =>
         replication switch
         {
-            { IsCounted: true } => $"{Count(replication.Pending, "change")} pending",
+            { IsCounted: true } => $"{Plural.Count(replication.Pending, "change")} pending",
             { Pending: 0 } => "Backlog not counted yet",
-            _ => $"At least {Count(replication.Pending, "change")} pending",
+            _ => $"At least {Plural.Count(replication.Pending, "change")} pending",
         };
-
-    private static string Count(long count, string noun) => RedundancyText.Count(count, noun);
 
     private static string Size(long bytes) => ByteSizes.Describe(bytes);
 }

@@ -1,6 +1,6 @@
-using BleepStore.Admin.Disks;
 using BleepStore.Admin.Status;
-using BleepStore.Cli.Disks;
+using BleepStore.Cli.Printing;
+using BleepStore.Common;
 using BleepStore.Configuration.Values;
 using static BleepStore.Cli.Monitoring.StatusLayout;
 
@@ -20,7 +20,7 @@ internal static class StatusSummary
         string[] lines =
         [
             .. Label(
-                DiskTable.Escape(verdict),
+                TerminalText.Escape(verdict),
                 Wrap($"BleepStore {about.Version}{address}{mode}, up {Age(about.UptimeSeconds)}")
             ),
             .. Label("Findings", FindingLines.Format(view, isVerbose: false)),
@@ -50,7 +50,7 @@ internal static class StatusSummary
         var summary = view.Redundancy?.Summary ?? "Unknown";
         if (view.Cluster is { Nodes: var nodes })
         {
-            return $"{summary} ({nodes.Count(node => node.IsReachable)} of {RedundancyText.Count(nodes.Length, "node")} online)";
+            return $"{summary} ({nodes.Count(node => node.IsReachable)} of {Plural.Count(nodes.Length, "node")} online)";
         }
 
         if (view.Disks is not { Code: not null } pool)
@@ -59,6 +59,6 @@ internal static class StatusSummary
         }
 
         var disks = Array.FindAll(pool.Disks, disk => disk.State is "active" or "failed");
-        return $"{summary} ({disks.Count(disk => disk.Online)} of {RedundancyText.Count(disks.Length, "disk")} online)";
+        return $"{summary} ({disks.Count(disk => disk.Online)} of {Plural.Count(disks.Length, "disk")} online)";
     }
 }

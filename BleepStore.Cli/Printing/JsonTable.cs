@@ -47,7 +47,9 @@ internal sealed class JsonTable
             .Select(field => new[] { field.Name, field.Text });
         return string.Join(
                 "\n\n",
-                lists.Select(list => $"{list.Key}:\n{FormatList(list.Value!.AsArray())}").Prepend(Align([.. values]))
+                lists
+                    .Select(list => $"{list.Key}:\n{FormatList(list.Value!.AsArray())}")
+                    .Prepend(FormatRows([.. values]))
             )
             .Trim('\n');
     }
@@ -63,7 +65,7 @@ internal sealed class JsonTable
             .Distinct(StringComparer.Ordinal)
             .ToArray();
         var rows = items.Select(item => Array.ConvertAll(columns, column => item[column].FirstOrDefault("-")));
-        return items.Count == 0 ? "None" : Align([Headings(columns), .. rows]);
+        return items.Count == 0 ? "None" : FormatRows([Headings(columns), .. rows]);
     }
 
     // A stream may never end, so its columns widen as longer values arrive.
@@ -79,7 +81,8 @@ internal sealed class JsonTable
                 (cell, index) => Math.Max(cell.Length, isNew ? columns[index].Length : _streamedWidths[index])
             ),
         ];
-        return (isNew ? Pad(Headings(columns), _streamedWidths) + "\n" : "") + Pad(cells, _streamedWidths);
+        return (isNew ? TextTable.Pad(Headings(columns), _streamedWidths) + "\n" : "")
+            + TextTable.Pad(cells, _streamedWidths);
     }
 
     private static IEnumerable<(string Name, string Text)> Flatten(string name, JsonNode? node) =>
@@ -99,12 +102,5 @@ internal sealed class JsonTable
     private static string[] Headings(string[] columns) =>
         Array.ConvertAll(columns, column => column.ToUpperInvariant());
 
-    private static string Align(string[][] rows)
-    {
-        int[] widths = [.. (rows.FirstOrDefault() ?? []).Select((_, column) => rows.Max(row => row[column].Length))];
-        return string.Join('\n', rows.Select(row => Pad(row, widths)));
-    }
-
-    private static string Pad(string[] cells, int[] widths) =>
-        string.Join("  ", cells.Select((cell, index) => cell.PadRight(widths[index]))).TrimEnd();
+    private static string FormatRows(string[][] rows) => string.Join('\n', TextTable.Align(rows));
 }

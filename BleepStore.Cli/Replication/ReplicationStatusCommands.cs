@@ -1,16 +1,15 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
-using BleepStore.Admin.Disks;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Clustering;
 using BleepStore.Cli.Connection;
+using BleepStore.Cli.Printing;
 using BleepStore.Common;
 using BleepStore.Configuration.Values;
 using BleepStore.Metadata.Records;
 using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Rules.Replication;
-using BleepStore.S3.Wire.Protocol;
 using BleepStore.Transfer.Replication;
 using View = BleepStore.Admin.Routes.ReplicationRoutes.ReplicationView;
 
@@ -237,7 +236,7 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
                 );
             if (!(status.RecoveryPoint >= first.Time) || status.OldestSequence <= first.Sequence)
             {
-                return $"{status.Bucket} -> {status.Destination}: {DescribeBacklog(status)}. {Escape(status.Reason)}".TrimEnd();
+                return $"{status.Bucket} -> {status.Destination}: {DescribeBacklog(status)}. {TerminalText.Escape(status.Reason ?? "")}".TrimEnd();
             }
         }
 
@@ -279,10 +278,10 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
                     : "unknown"
             );
             Add("Backlog", DescribeBacklog(status));
-            Add("Scanned", status.Scanned is { } scanned ? RedundancyText.Count(scanned, "version") : null);
+            Add("Scanned", status.Scanned is { } scanned ? Plural.Count(scanned, "version") : null);
             Add(
                 "Failed",
-                RedundancyText.Count(status.Failed, "change")
+                Plural.Count(status.Failed, "change")
                     + (status.Failed > status.Failures.Length ? "; see 'replication failures'" : "")
             );
             Array.ForEach(status.Failures, failure =>
@@ -295,19 +294,19 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
                     + (status.Differing > 0 ? "; see 'replication differences'" : "")
             );
             Array.ForEach(status.DifferingReasons, entry =>
-                Add("", $"{RedundancyText.Count(entry.Count, "key")}, such as {entry.Key}: {entry.Reason}")
+                Add("", $"{Plural.Count(entry.Count, "key")}, such as {entry.Key}: {entry.Reason}")
             );
-            Add("Left out", RedundancyText.Count(status.LeftOut, "version"));
+            Add("Left out", Plural.Count(status.LeftOut, "version"));
             foreach (
                 var entry in status.LeftOutReasons.SkipLast(
                     status.DifferingReasons.Count(each => each.Cause != KeyDifference.LeftOut)
                 )
             )
             {
-                Add("", $"{RedundancyText.Count(entry.Count, "version")}, last {entry.LastKey}: {entry.Reason}");
+                Add("", $"{Plural.Count(entry.Count, "version")}, last {entry.LastKey}: {entry.Reason}");
             }
 
-            Add("Duplicates", status.Duplicates > 0 ? RedundancyText.Count(status.Duplicates, "version") : null);
+            Add("Duplicates", status.Duplicates > 0 ? Plural.Count(status.Duplicates, "version") : null);
             Array.ForEach(status.Limitations, limitation => Add("Limitation", limitation));
             Array.ForEach(status.Exclusions, exclusion => Add("Excluded", exclusion));
             text.Append('\n');
@@ -315,18 +314,17 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
 
         return text.ToString();
 
-        void Add(string label, string? value) => text.Append(value is null ? "" : $"  {label, -16}{Escape(value)}\n");
+        void Add(string label, string? value) =>
+            text.Append(value is null ? "" : $"  {label, -16}{TerminalText.Escape(value)}\n");
     }
 
     private static string DescribeBacklog(DestinationStatus status) =>
         DescribeCount(status.Pending, "change", status.IsCounted)
         + (status.IsCounted || status.Pending > 0 ? $" ({ByteSizes.Describe(status.PendingBytes)})" : "")
-        + (status.Rechecks > 0 ? $" and {RedundancyText.Count(status.Rechecks, "recheck")}" : "");
+        + (status.Rechecks > 0 ? $" and {Plural.Count(status.Rechecks, "recheck")}" : "");
 
     private static string DescribeCount(long count, string noun, bool isComplete) =>
-        isComplete ? RedundancyText.Count(count, noun)
-        : count > 0 ? $"at least {RedundancyText.Count(count, noun)}"
+        isComplete ? Plural.Count(count, noun)
+        : count > 0 ? $"at least {Plural.Count(count, noun)}"
         : "unknown";
-
-    private static string Escape(string? text) => LogText.EscapeControls(text ?? "");
 }

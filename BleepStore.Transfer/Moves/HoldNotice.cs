@@ -30,14 +30,14 @@ internal static class HoldNotice
         List<Part> parts = holdsStorage ? [Storage] : [];
         if (destinations > 0)
         {
-            var noun = destinations == 1 ? "destination" : "destinations";
+            var noun = Plural.Noun(destinations, "destination");
             var held = string.Create(CultureInfo.InvariantCulture, $"replication to {destinations} {noun}");
             parts.Add(Replication with { Held = held });
         }
 
         if (tiers.Length > 0)
         {
-            var noun = tiers.Length == 1 ? "tier" : "tiers";
+            var noun = Plural.Noun(tiers.Length, "tier");
             parts.Add(Tiers with { Held = $"writes to {noun} {string.Join(", ", tiers)}" });
         }
 

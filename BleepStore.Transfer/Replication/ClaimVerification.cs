@@ -1,4 +1,5 @@
 using System.Globalization;
+using BleepStore.Common;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Rules.Replication;
 
@@ -57,7 +58,7 @@ internal sealed partial class ClaimVerification(
 
         if (summary.Extra > 0)
         {
-            var noun = summary.Extra == 1 ? "version" : "versions";
+            var noun = Plural.Noun(summary.Extra.Value, "version");
             findings.Add(
                 string.Create(CultureInfo.InvariantCulture, $"{summary.Extra} {noun} that only the destination has")
             );

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Text.Json.Nodes;
+using BleepStore.Common;
 
 namespace BleepStore.S3.KeyServices.Vault;
 
@@ -178,7 +179,7 @@ internal sealed class VaultTrial(VaultLogin login, VaultLogins running, HashSet<
         if (uses is > 0 and <= FewUses)
         {
             Warning =
-                $"The secret ID in {login.Secret.Setting} allows only {uses} more {(uses == 1 ? "login" : "logins")}. Replace it.";
+                $"The secret ID in {login.Secret.Setting} allows only {uses} more {Plural.Noun(uses, "login")}. Replace it.";
         }
 
         return uses > 0 && ExpiresAt <= running.Time.GetUtcNow() ? throw Invalid() : uses;

@@ -1,4 +1,3 @@
-using System.Globalization;
 using BleepStore.Storage.Pool.Coding;
 using BleepStore.Storage.Pool.Layout;
 using BleepStore.Storage.Pool.Planning;
@@ -60,11 +59,8 @@ internal sealed partial class Vacancies(PoolContext pool, DiskSupervisor supervi
         if (unreadable > 0)
         {
             throw new PoolChangeException(
-                string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"Cannot remove node {node}. The online disks hold too few shards to read {unreadable:N0} "
-                )
-                    + $"blob{(unreadable == 1 ? "" : "s")}. Bring back the offline nodes and disks. If they are permanently lost, use --force."
+                $"Cannot remove node {node}. The online disks hold too few shards to read {Plural.Count(unreadable, "blob")}. "
+                    + "Bring back the offline nodes and disks. If they are permanently lost, use --force."
             );
         }
     }

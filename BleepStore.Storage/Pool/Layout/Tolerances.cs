@@ -43,7 +43,7 @@ internal static class Tolerances
             .Where(kind => kind.After < kind.Before)
             .Select(kind =>
                 FormattableString.Invariant(
-                    $"{kind.After} failed {kind.Noun}{(kind.After == 1 ? "" : "s")} instead of {kind.Before}"
+                    $"{kind.After} failed {Plural.Noun(kind.After, kind.Noun)} instead of {kind.Before}"
                 )
             )
             .ToList();

@@ -78,8 +78,7 @@ internal sealed class PoolPlanner(PoolContext pool)
         return await PredictAsync(before, map, added, sample, cancellationToken);
     }
 
-    private static string Count(BlobTally tally) =>
-        string.Create(CultureInfo.InvariantCulture, $"{tally.Blobs:N0} blob{(tally.Blobs == 1 ? "" : "s")}");
+    private static string Count(BlobTally tally) => Plural.Count(tally.Blobs, "blob");
 
     private static string OverheadOf(ErasureCode code) =>
         ((double)code.Width / code.Data).ToString("0.##", CultureInfo.InvariantCulture);

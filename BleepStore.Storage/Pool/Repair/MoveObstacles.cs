@@ -140,5 +140,5 @@ internal static class MoveObstacles
     }
 
     private static string Name(List<DiskEntry> disks) =>
-        $"disk{(disks.Count == 1 ? "" : "s")} {string.Join(", ", disks.Take(MaxNamedDisks))}{(disks.Count > MaxNamedDisks ? " and others" : "")}";
+        $"{Plural.Noun(disks.Count, "disk")} {string.Join(", ", disks.Take(MaxNamedDisks))}{(disks.Count > MaxNamedDisks ? " and others" : "")}";
 }
