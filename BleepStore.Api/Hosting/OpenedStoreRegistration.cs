@@ -38,7 +38,7 @@ internal static class OpenedStoreRegistration
         services.AddSingleton(store);
         services.AddSingleton(environment.Time);
         services.AddSingleton(environment.Jobs ?? new JobRunner(environment.Time));
-        services.AddSingleton<IMetadataStore>(provider => new TracedMetadataStore(
+        services.AddSingleton<IMetadataStore>(provider => new AccessGuardedMetadataStore(
             store.Metadata,
             provider.GetRequiredService<ReadOnlyMode>()
         ));

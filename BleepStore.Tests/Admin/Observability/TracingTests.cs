@@ -2,6 +2,7 @@ using System.Diagnostics;
 using BleepStore.Admin.Observability.Tracing;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.Provisioning.Store;
 using BleepStore.S3.Pipeline;
 using BleepStore.Storage;
 
@@ -62,7 +63,7 @@ public sealed class TracingTests : IDisposable
         var request = server.StartActivity("HttpRequestIn", ActivityKind.Server)!;
         request.ActivityTraceFlags |= ActivityTraceFlags.Recorded;
         RequestTracing.Suppress();
-        var metadata = new TracedMetadataStore(
+        var metadata = new AccessGuardedMetadataStore(
             StoreDouble.Metadata((nameof(IMetadataStore.CheckHealthAsync), _ => ValueTask.CompletedTask))
         );
         await metadata.CheckHealthAsync(TestContext.Current.CancellationToken);
@@ -94,7 +95,7 @@ public sealed class TracingTests : IDisposable
     public async Task Queries_are_child_spans_and_keep_the_request_span_current()
     {
         var gate = new TaskCompletionSource();
-        var metadata = new TracedMetadataStore(
+        var metadata = new AccessGuardedMetadataStore(
             StoreDouble.Metadata((nameof(IMetadataStore.FindBucketAsync), _ => FindAsync(gate.Task)))
         );
         var request = RequestTracing.Start("GetObject", _requestId, "bucket");
@@ -130,7 +131,7 @@ public sealed class TracingTests : IDisposable
     [Fact]
     public async Task Work_without_a_request_has_no_span()
     {
-        var metadata = new TracedMetadataStore(
+        var metadata = new AccessGuardedMetadataStore(
             StoreDouble.Metadata(
                 (nameof(IMetadataStore.CountAllAsync), _ => ValueTask.FromResult(default(StoreCounters)))
             )

@@ -1,7 +1,6 @@
 using System.Diagnostics;
-using BleepStore.S3.Pipeline;
 
-namespace BleepStore.Admin.Observability.Tracing;
+namespace BleepStore.S3.Pipeline;
 
 /// <summary>
 /// Ends a tracing span when its task completes. The parent span becomes current again immediately, without waiting for the task.

@@ -10,14 +10,13 @@ using BleepStore.S3.Pipeline;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Admin.Observability.Tracing;
+namespace BleepStore.Provisioning.Store;
 
 /// <summary>
-/// Creates a tracing span for each metadata query and command. If tracing is disabled, the overhead is one conditional branch.
-/// Every command of a request passes through this store, so it also applies the request's <see cref="AccessGuard"/> and the
-/// <see cref="ReadOnlyMode.Hold"/>.
+/// Enforces revocation. Every command of a request passes through this store, which applies the request's <see cref="AccessGuard"/> and
+/// the <see cref="ReadOnlyMode.Hold"/>. It also creates a tracing span for each query and command, if tracing is enabled.
 /// </summary>
-internal sealed class TracedMetadataStore(IMetadataStore inner, ReadOnlyMode? readOnly = null)
+internal sealed class AccessGuardedMetadataStore(IMetadataStore inner, ReadOnlyMode? readOnly = null)
     : IMetadataStore,
         IBatchReader
 {
