@@ -7,10 +7,9 @@ using BleepStore.Configuration.Sources;
 using BleepStore.Events.Delivery;
 using BleepStore.Maintenance.Background;
 using BleepStore.Maintenance.Integrity;
+using BleepStore.Maintenance.Settings;
 using BleepStore.S3.Authentication.Ldap;
 using BleepStore.S3.Rules.Expiration;
-using BleepStore.Transfer.Backups;
-using BleepStore.Transfer.Replication;
 
 namespace BleepStore.Configuration;
 

@@ -1,4 +1,5 @@
 using BleepStore.Common;
+using BleepStore.Maintenance.Settings;
 using BleepStore.Metadata;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Content.Writing;

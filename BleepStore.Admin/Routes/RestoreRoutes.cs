@@ -1,9 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization;
 using BleepStore.Configuration.Values;
+using BleepStore.Maintenance.Settings;
 using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Backups.Buckets;
 using BleepStore.Transfer.Backups.Targets;
 

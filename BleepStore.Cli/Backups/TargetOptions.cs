@@ -3,6 +3,7 @@ using BleepStore.Cli.Connection;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sources;
+using BleepStore.Maintenance.Settings;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Storage.CloudCredentials;
 using BleepStore.Transfer.Backups;

@@ -1,10 +1,10 @@
 using BleepStore.Configuration.Reading;
 using BleepStore.Configuration.Values;
 using BleepStore.Maintenance.Integrity;
+using BleepStore.Maintenance.Settings;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Rules.Quotas;
-using BleepStore.Transfer.Backups;
 
 namespace BleepStore.Configuration.Sections;
 

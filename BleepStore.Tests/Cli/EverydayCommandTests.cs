@@ -5,6 +5,7 @@ using BleepStore.Cli;
 using BleepStore.Cli.Printing;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sources;
+using BleepStore.Maintenance.Settings;
 using BleepStore.Tests.Events.Brokers;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Processes;

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using BleepStore.Common;
+using BleepStore.Maintenance.Settings;
 using BleepStore.Metadata;
 using BleepStore.Transfer.Backups.Targets;
 

@@ -1,3 +1,4 @@
+using BleepStore.Maintenance.Settings;
 using BleepStore.Metadata;
 using BleepStore.Transfer.Backups.Targets;
 

@@ -1,5 +1,6 @@
 using BleepStore.Common;
 using BleepStore.Maintenance.Presence;
+using BleepStore.Maintenance.Settings;
 using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Transfer.Backups;

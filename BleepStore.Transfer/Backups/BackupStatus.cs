@@ -1,4 +1,5 @@
 using BleepStore.Common;
+using BleepStore.Maintenance.Settings;
 using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Transfer.Backups;

@@ -1,5 +1,6 @@
 using BleepStore.Maintenance.Lifecycle;
 using BleepStore.Maintenance.Ownership;
+using BleepStore.Maintenance.Settings;
 using BleepStore.Maintenance.Snapshots;
 using BleepStore.Maintenance.Tiering;
 using BleepStore.Metadata;

@@ -1,3 +1,4 @@
+using BleepStore.Maintenance.Settings;
 using BleepStore.S3.Accounts;
 using BleepStore.Transfer.Replication.Destinations;
 

@@ -1,8 +1,8 @@
 using BleepStore.Admin.Routes;
 using BleepStore.Admin.Status;
 using BleepStore.Api.CommandLine;
+using BleepStore.Maintenance.Settings;
 using BleepStore.Tests.Support.Servers;
-using BleepStore.Transfer.Backups;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Admin.Status;

@@ -41,12 +41,12 @@ public sealed class ConventionTests
     [InlineData("BleepStore.WebConsole", "BleepStore.S3")]
     [InlineData(
         "BleepStore.Configuration",
-        "BleepStore.Transfer",
+        "BleepStore.Maintenance",
         "BleepStore.Minio",
         "BleepStore.WebConsole",
         "BleepStore.Cluster"
     )]
-    [InlineData("BleepStore.Provisioning", "BleepStore.Configuration")]
+    [InlineData("BleepStore.Provisioning", "BleepStore.Configuration", "BleepStore.Transfer")]
     [InlineData("BleepStore.Admin", "BleepStore.Provisioning")]
     [InlineData("BleepStore.Cli", "BleepStore.Admin")]
     [InlineData("BleepStore.TestHost", "BleepStore.Api")]

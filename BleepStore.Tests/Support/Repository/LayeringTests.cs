@@ -42,6 +42,7 @@ public sealed class LayeringTests
     [InlineData(
         "BleepStore.Maintenance",
         "BleepStore.Maintenance",
+        "Settings",
         "AccessLogs,Background,Integrity,Lifecycle,Ownership,Pool,Presence,MetadataLogs,Tiers",
         "Snapshots,Tiering",
         "."

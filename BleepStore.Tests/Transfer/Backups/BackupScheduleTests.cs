@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using BleepStore.Maintenance.Settings;
 using BleepStore.Tests.Maintenance.Integrity;
 using BleepStore.Tests.Support.Servers;
 using BleepStore.Transfer.Backups;

@@ -1,6 +1,7 @@
 using System.Text;
 using Amazon.S3;
 using Amazon.S3.Model;
+using BleepStore.Maintenance.Settings;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Accounts;
@@ -12,7 +13,6 @@ using BleepStore.S3.Wire.Protocol;
 using BleepStore.Tests.Minio;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Storage.Gateways;
-using BleepStore.Transfer.Replication;
 using BleepStore.Transfer.Replication.Destinations;
 using Microsoft.Extensions.DependencyInjection;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 
-namespace BleepStore.Transfer.Backups;
+namespace BleepStore.Maintenance.Settings;
 
 /// <summary>Settings for scheduled backups.</summary>
 internal sealed record BackupOptions
