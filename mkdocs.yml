@@ -5,7 +5,7 @@ strict: true
 
 # The hook adds the linked files from outside docs, and takes the navigation from docs/README.md.
 hooks: [docs/site/hooks.py]
-watch: [README.md, ARCHITECTURE.md, CONTRIBUTING.md, SECURITY.md]
+watch: [README.md, ARCHITECTURE.md, CHANGELOG.md, CONTRIBUTING.md, SECURITY.md]
 exclude_docs: /site/
 
 validation:
