@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using System.Security.Cryptography;
 using BleepStore.Common;
 using BleepStore.Storage;
 
@@ -10,7 +11,10 @@ namespace BleepStore.Transfer.Remote;
 /// <param name="Version">A value that changes with the object, such as its ETag.</param>
 internal sealed record DownloadBody(Stream Content, long Start, string? Version);
 
-/// <summary>Reads a response body at the line's rate. After a failure, it requests the rest of the same version.</summary>
+/// <summary>
+/// Reads a response body at the line's rate. After a failure, it requests the rest of the same version. If the server states no version, it
+/// requests everything again, and continues only if the bytes that it has already returned are the same.
+/// </summary>
 /// <param name="reopen">Sends one request for the data from a position onward. The response may start earlier.</param>
 internal sealed class ResumableDownload(
     TransferLine line,
@@ -20,6 +24,7 @@ internal sealed class ResumableDownload(
 {
     private readonly TransferRetry _retry = line.Policy.Begin();
     private readonly string? _version = first.Version;
+    private readonly IncrementalHash? _returned = first.Version is null ? CreateHash() : null;
     private Stream? _content = first.Content;
     private long _position;
 
@@ -43,7 +48,7 @@ internal sealed class ResumableDownload(
         async Task<DownloadBody> ReopenAsync(long position, CancellationToken token)
         {
             var rest = string.Create(CultureInfo.InvariantCulture, $"bytes={from + position}-{range?.To}");
-            var next = canSeek ? call with { Query = query, Headers = [("range", rest)] } : call;
+            var next = canSeek && position > 0 ? call with { Query = query, Headers = [("range", rest)] } : call;
             try
             {
                 return await ReadAsync(await endpoint.SendAsync(next, token), token);
@@ -80,15 +85,14 @@ internal sealed class ResumableDownload(
             try
             {
                 var count = await line.WatchAsync(AttemptAsync(chunk, cancellationToken));
+                _returned?.AppendData(chunk.Span[..count]);
                 _position += count;
                 return count;
             }
             catch (Exception e) when (!cancellationToken.IsCancellationRequested)
             {
                 Disconnect();
-
-                // Without a version, nothing would show that the rest belongs to the same object.
-                if (_version is null || !await _retry.WaitAsync(RemoteFailures.Classify(e), e, cancellationToken))
+                if (!await _retry.WaitAsync(RemoteFailures.Classify(e), e, cancellationToken))
                 {
                     throw;
                 }
@@ -99,35 +103,58 @@ internal sealed class ResumableDownload(
     protected override void Dispose(bool disposing)
     {
         Disconnect();
+        _returned?.Dispose();
         base.Dispose(disposing);
     }
+
+    private static IncrementalHash CreateHash() => IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+
+    private static InvalidDataException Changed() =>
+        new("The object changed during its download. Run the command again.");
 
     private async Task<int> AttemptAsync(Memory<byte> buffer, CancellationToken cancellationToken)
     {
         if (_content is null)
         {
             using var stall = line.StartStallTimer(cancellationToken);
-            var next = await reopen(_position, stall.Token);
+            var from = _returned is null ? _position : 0;
+            var next = await reopen(from, stall.Token);
             _content = next.Content;
             line.Policy.OnResponse();
             if (next.Version != _version)
             {
-                throw new InvalidDataException("The object changed during its download. Run the command again.");
+                throw Changed();
             }
 
-            await SkipAsync(_position - next.Start, buffer, cancellationToken);
+            await SkipAsync(from - next.Start, buffer, hash: null, cancellationToken);
+            if (_returned is not null)
+            {
+                using var repeated = CreateHash();
+                await SkipAsync(_position, buffer, repeated, cancellationToken);
+                if (!repeated.GetCurrentHash().AsSpan().SequenceEqual(_returned.GetCurrentHash()))
+                {
+                    throw Changed();
+                }
+            }
         }
 
         return await ReceiveAsync(buffer, cancellationToken);
     }
 
-    private async Task SkipAsync(long bytes, Memory<byte> buffer, CancellationToken cancellationToken)
+    private async Task SkipAsync(
+        long bytes,
+        Memory<byte> buffer,
+        IncrementalHash? hash,
+        CancellationToken cancellationToken
+    )
     {
         while (
             bytes > 0
             && await ReceiveAsync(buffer[..(int)Math.Min(buffer.Length, bytes)], cancellationToken) is > 0 and var count
         )
         {
+            hash?.AppendData(buffer.Span[..count]);
+            line.OnMoved?.Invoke(-count);
             bytes -= count;
         }
 

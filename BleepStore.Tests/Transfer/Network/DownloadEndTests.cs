@@ -23,10 +23,11 @@ public sealed class DownloadEndTests
     }
 
     [Fact]
-    public async Task A_download_of_an_unknown_version_is_not_resumed()
+    public async Task A_download_of_an_unknown_version_is_requested_again_without_a_range()
     {
-        await Should.ThrowAsync<IOException>(ReadAfterResetAsync(eTag: null));
+        var count = await ReadAfterResetAsync(eTag: null);
 
+        count.ShouldBe(0);
         _ranges.ShouldBeEmpty();
     }
 
@@ -61,7 +62,9 @@ public sealed class DownloadEndTests
             CancellationToken cancellationToken
         )
         {
-            ranges.AddRange(request.Headers.GetValues("Range"));
+            if (!request.Headers.TryGetValues("Range", out var values))
+                return Task.FromResult(new HttpResponseMessage { Content = new ByteArrayContent(new byte[4]) });
+            ranges.AddRange(values);
             return Task.FromResult(new HttpResponseMessage(HttpStatusCode.RequestedRangeNotSatisfiable));
         }
     }

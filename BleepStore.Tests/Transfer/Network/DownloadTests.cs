@@ -49,6 +49,36 @@ public sealed class DownloadTests(ImportFixture fixture) : IClassFixture<ImportF
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_download_without_a_version_continues_only_after_the_same_bytes(bool isSame)
+    {
+        byte[] again = isSame ? [1, 2, 3, 4] : [1, 9, 3, 4];
+        var pipe = new Pipe();
+        await pipe.Writer.WriteAsync(new byte[] { 1, 2 }, Token);
+        await using var download = new ResumableDownload(
+            new TransferLine(TransferLimits.Command, _time),
+            new DownloadBody(pipe.Reader.AsStream(), Start: 0, Version: null),
+            (from, _) => Task.FromResult(new DownloadBody(new MemoryStream(again[(int)from..]), from, Version: null))
+        );
+        var read = new byte[2];
+        await download.ReadExactlyAsync(read, Token);
+        await pipe.Writer.CompleteAsync(new IOException("Connection reset."));
+
+        var reading = download.ReadExactlyAsync(read, Token).AsTask();
+
+        if (isSame)
+        {
+            await reading;
+            read.ShouldBe(again[2..]);
+        }
+        else
+        {
+            await Should.ThrowAsync<InvalidDataException>(reading);
+        }
+    }
+
+    [Theory]
     [InlineData(503, true)]
     [InlineData(522, true)]
     [InlineData(500, false)]
