@@ -63,7 +63,7 @@ internal sealed class BackupBlobStream(
             else
             {
                 _buffer ??= MemoryPool<byte>.Shared.Rent(length);
-                await catalog.Repository.ReadPackAsync(
+                await catalog.Repository.Packs.ReadAsync(
                     pack.File.Name,
                     entry.Position,
                     _buffer.Memory[..length],

@@ -99,7 +99,7 @@ internal sealed class BackupLock(BackupRepository repository, TimeProvider time,
                 await repository.Target.DeleteAsync(_file, timeout.Token);
             }
         }
-        catch (Exception e) when (e is BackupTargetException or OperationCanceledException)
+        catch (Exception e) when (e is IOException or OperationCanceledException)
         {
             // The lock file could not be deleted. The next run treats it as stale and removes it.
         }

@@ -1,7 +1,5 @@
 using System.Collections.Immutable;
-using System.IO.Compression;
 using System.Runtime.CompilerServices;
-using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using BleepStore.Metadata.Snapshots;
@@ -14,12 +12,7 @@ namespace BleepStore.Transfer.Backups;
 internal sealed class BackupRepository(IBackupTarget target)
 {
     private const int MaxDocumentBytes = 256 << 20;
-    private const int IndexReadAheadBytes = 4096;
     private const int SmallFileBytes = 64 * 1024;
-    private const int BlockBytes = 4096;
-
-    // A drive can take seconds for each failed read. Isolating one bad block of a pack takes 13.
-    private const int MaxFailedReads = 128;
 
     private volatile bool _hadSnapshots;
     private MirroredFiles? _mirrors;
@@ -27,6 +20,8 @@ internal sealed class BackupRepository(IBackupTarget target)
     public IBackupTarget Target => target;
 
     public MirroredFiles Mirrors => LazyInitializer.EnsureInitialized(ref _mirrors, () => new MirroredFiles(this));
+
+    public PackReader Packs { get; } = new(target);
 
     public SnapshotMarks Marks => new(this);
 
@@ -232,7 +227,7 @@ internal sealed class BackupRepository(IBackupTarget target)
         {
             await target.DeleteAsync(PendingOf(manifest.Name), CancellationToken.None);
         }
-        catch (BackupTargetException)
+        catch (IOException)
         {
             // The snapshot exists, so the caller must record it. The next run calls SettleManifestsAsync.
         }
@@ -293,15 +288,10 @@ internal sealed class BackupRepository(IBackupTarget target)
         CancellationToken cancellationToken
     )
     {
-        using var bytes = new MemoryStream(rows.Length / 2);
-        await using (var compressed = new ZLibStream(bytes, CompressionLevel.Fastest, leaveOpen: true))
-        {
-            await compressed.WriteAsync(rows, cancellationToken);
-        }
-
+        var packed = ChunkCompression.Pack(rows.Span);
         foreach (var file in chunk.Files)
         {
-            await target.WriteAsync(file, bytes.GetBuffer().AsMemory(0, (int)bytes.Length), cancellationToken);
+            await target.WriteAsync(file, packed, cancellationToken);
         }
     }
 
@@ -318,7 +308,7 @@ internal sealed class BackupRepository(IBackupTarget target)
         Mirrors.FindAsync<byte[]>(
             chunk.File,
             chunk.Length,
-            packed => Unpack(chunk, packed),
+            packed => ChunkCompression.Unpack(chunk, packed),
             _ => chunk.IsMirrored,
             cancellationToken
         );
@@ -338,72 +328,6 @@ internal sealed class BackupRepository(IBackupTarget target)
             )
             {
                 yield return row;
-            }
-        }
-    }
-
-    /// <summary>Reads the index of a pack (a file of object data). Returns null if the pack is truncated or its index is corrupt.</summary>
-    public async ValueTask<BackupPackEntry[]?> FindIndexAsync(BackupFile pack, CancellationToken cancellationToken)
-    {
-        if (pack.Length is < BackupPack.TrailerSize or > BackupPack.MaxSize)
-        {
-            return null;
-        }
-
-        var tail = new byte[Math.Min(pack.Length, IndexReadAheadBytes)];
-        await ReadPackAsync(pack.Name, pack.Length - tail.Length, tail, cancellationToken);
-        if (BackupPack.IndexLength(tail.AsSpan(^BackupPack.TrailerSize..)) is not { } length || length > pack.Length)
-        {
-            return null;
-        }
-
-        if (length > tail.Length)
-        {
-            tail = new byte[length];
-            await ReadPackAsync(pack.Name, pack.Length - length, tail, cancellationToken);
-        }
-
-        return
-            BackupPack.ReadIndex(tail.AsSpan(^length..)) is { } entries
-            && entries.Sum(entry => (long)entry.Length) + length == pack.Length
-            ? entries
-            : null;
-    }
-
-    /// <summary>Fills a buffer from a pack that an earlier listing returned. Unreadable blocks become zeros, so verify the checksums.</summary>
-    /// <exception cref="BackupTargetException">The pack changed after it was listed. This is not evidence of corruption.</exception>
-    public async ValueTask ReadPackAsync(
-        string pack,
-        long offset,
-        Memory<byte> buffer,
-        CancellationToken cancellationToken
-    )
-    {
-        var failures = 0;
-        var ranges = new Queue<(long Start, long End)>([(offset, offset + buffer.Length)]);
-        while (ranges.TryDequeue(out var range))
-        {
-            var part = buffer[(int)(range.Start - offset)..(int)(range.End - offset)];
-            try
-            {
-                if (await target.ReadAsync(pack, range.Start, part, cancellationToken) != part.Length)
-                {
-                    throw new BackupTargetException(
-                        $"{pack} in {target.Name} was removed or changed while it was being read, possibly by a prune. Run the command again."
-                    );
-                }
-            }
-            catch (MediaErrorException)
-            {
-                part.Span.Clear();
-                var firstBlock = range.Start / BlockBytes;
-                var lastBlock = (range.End - 1) / BlockBytes;
-                if (++failures <= MaxFailedReads && firstBlock < lastBlock)
-                {
-                    var middle = (firstBlock + lastBlock + 1) / 2 * BlockBytes;
-                    ranges.Enqueue((range.Start, middle));
-                    ranges.Enqueue((middle, range.End));
-                }
             }
         }
     }
@@ -446,22 +370,6 @@ internal sealed class BackupRepository(IBackupTarget target)
             chunk is { Length: > 0 and <= MaxDocumentBytes } && BackupLayout.IsBackupFile(chunk.File)
         )
         && (manifest is { Format: 1, Checksum: null } || manifest.Checksum == manifest.ComputeChecksum());
-
-    private static byte[]? Unpack(MetadataChunk chunk, byte[] packed)
-    {
-        var rows = new byte[chunk.Length];
-        try
-        {
-            using var compressed = new ZLibStream(new MemoryStream(packed), CompressionMode.Decompress);
-            compressed.ReadExactly(rows);
-        }
-        catch (Exception e) when (e is InvalidDataException or IOException)
-        {
-            return null;
-        }
-
-        return Convert.ToHexStringLower(SHA256.HashData(rows)) == chunk.Hash ? rows : null;
-    }
 
     private static T? TryParse<T>(byte[] bytes, JsonTypeInfo<T> type)
         where T : class

@@ -115,7 +115,7 @@ internal sealed class PackCatalog : IDisposable
             new ParallelOptions { MaxDegreeOfParallelism = ConcurrentReads, CancellationToken = cancellationToken },
             async (file, token) =>
             {
-                if (await _repository.FindIndexAsync(file, token) is { } index)
+                if (await _repository.Packs.FindIndexAsync(file, token) is { } index)
                 {
                     Add(file, index);
                 }
@@ -189,7 +189,7 @@ internal sealed class PackCatalog : IDisposable
     {
         if (pack is { IsCached: true, HasIndex: true })
         {
-            var index = await _repository.FindIndexAsync(pack.File, cancellationToken);
+            var index = await _repository.Packs.FindIndexAsync(pack.File, cancellationToken);
             if (index is not null && ListIndex(pack).SequenceEqual(index))
             {
                 pack.IsCached = false;
@@ -209,7 +209,7 @@ internal sealed class PackCatalog : IDisposable
     {
         var length = (int)Math.Min(pack.File.Length, buffer.Length);
         await ConfirmIndexAsync(pack, cancellationToken);
-        await _repository.ReadPackAsync(pack.File.Name, 0, buffer.AsMemory(0, length), cancellationToken);
+        await _repository.Packs.ReadAsync(pack.File.Name, 0, buffer.AsMemory(0, length), cancellationToken);
         var corrupt = ListEntries(pack)
             .FindAll(entry =>
                 entry.Position + entry.Length > length || !entry.Matches(buffer.AsSpan(entry.Position, entry.Length))

@@ -57,7 +57,7 @@ internal static class PackScan
             var entries = catalog.ListEntries(pack).Where(entry => keys.Contains(entry.Key));
             foreach (var (start, end, gaps) in JoinRanges(entries))
             {
-                await catalog.Repository.ReadPackAsync(pack.File.Name, start, buffer.AsMemory(start..end), token);
+                await catalog.Repository.Packs.ReadAsync(pack.File.Name, start, buffer.AsMemory(start..end), token);
                 progress.CountMovedBytes(-gaps);
             }
 

@@ -1,4 +1,6 @@
+using Amazon.Runtime;
 using BleepStore.Maintenance.Integrity;
+using BleepStore.Storage.CloudCredentials;
 using BleepStore.Tests.Support.Servers;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Backups.Targets;
@@ -44,6 +46,24 @@ public sealed class TargetOutageTests(TestServerFixture fixture) : IClassFixture
         _time.Elapsed.ShouldBeGreaterThan(2 * Outage);
         shown[0].ShouldStartWith("waiting for the target (");
         shown[^1].ShouldBe("objects");
+    }
+
+    [Fact]
+    public async Task An_outage_of_the_credential_service_is_waited_for_and_does_not_fail_an_unlock()
+    {
+        var server = fixture.Server;
+        var backAt = TimeSpan.Zero;
+        var credentials = new RenewedKeys(server, () => _time.Elapsed < backAt);
+        var access = new S3Access(_line.Url.ToString(), server.Region, credentials);
+        await using var target = new S3Target($"s3://{_bucket}", access, new(TransferLimits.Command, _time));
+        await using var held = new BackupLock(new BackupRepository(target), TimeProvider.System);
+        await held.AcquireAsync(Token);
+
+        backAt = Outage;
+        await target.WriteAsync("file", new byte[3], Token);
+
+        _time.Elapsed.ShouldBeGreaterThanOrEqualTo(Outage);
+        backAt = TimeSpan.MaxValue;
     }
 
     [Fact]
@@ -161,5 +181,13 @@ public sealed class TargetOutageTests(TestServerFixture fixture) : IClassFixture
         var server = fixture.Server;
         var access = new S3Access(url.ToString(), server.Region, server.AccessKey, secret ?? server.SecretKey);
         return new S3Target($"s3://{_bucket}", access, line ?? new TransferLine(TransferLimits.Command, _time));
+    }
+
+    private sealed class RenewedKeys(TestServer server, Func<bool> isDown) : AWSCredentials
+    {
+        public override ImmutableCredentials GetCredentials() =>
+            isDown()
+                ? throw new CloudCredentialsException("No route to host.") { IsTransient = true }
+                : new ImmutableCredentials(server.AccessKey, server.SecretKey, token: null);
     }
 }
