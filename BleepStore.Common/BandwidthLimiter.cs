@@ -11,6 +11,10 @@ internal sealed class BandwidthLimiter(
     bool startsWithBurst = false
 )
 {
+    private const int MinChunkBytes = 1 << 10;
+    private const int MaxChunkBytes = 256 << 10;
+    private const int ChunksPerSecond = 32;
+
     // Timers are too coarse for shorter delays. The debt is paid by a later call.
     private static readonly TimeSpan MinDelay = TimeSpan.FromMilliseconds(10);
 
@@ -18,6 +22,12 @@ internal sealed class BandwidthLimiter(
     private readonly long _start = time.GetTimestamp();
     private readonly TimeSpan _maxBurst = maxBurst ?? TimeSpan.FromSeconds(1);
     private TimeSpan _paidUntil = startsWithBurst ? TimeSpan.MinValue : TimeSpan.Zero;
+
+    /// <summary>The most bytes to move between two waits, so that no connection is idle for long.</summary>
+    public int ChunkBytes =>
+        bytesPerSecond == 0
+            ? MaxChunkBytes
+            : (int)Math.Clamp(bytesPerSecond / ChunksPerSecond, MinChunkBytes, MaxChunkBytes);
 
     /// <summary>Counts bytes, and waits until the limit covers them.</summary>
     public async ValueTask WaitAsync(long bytes, CancellationToken cancellationToken)

@@ -17,7 +17,8 @@ internal sealed class TransferPolicy(TransferLimits limits, TimeProvider time, A
     public bool HasGivenUp => _hasGivenUp;
 
     /// <summary>Starts counting the failures of one request. Call it before the first attempt.</summary>
-    public TransferRetry Begin() => new(this, time);
+    /// <param name="own">Replaces <see cref="Limits"/> for this request.</param>
+    public TransferRetry Begin(TransferLimits? own = null) => new(this, own ?? limits, time);
 
     /// <summary>Repeats an attempt until it succeeds, or rethrows its last failure.</summary>
     public async Task<T> RunAsync<T>(
@@ -50,11 +51,11 @@ internal sealed class TransferPolicy(TransferLimits limits, TimeProvider time, A
     {
         Interlocked.Increment(ref _responses);
         _hasGivenUp = false;
-        OnProgress();
+        EndWait();
     }
 
-    /// <summary>Ends the report of an outage, because data is moving.</summary>
-    public void OnProgress()
+    /// <summary>Ends the report of an outage, because data is moving or the request has ended.</summary>
+    public void EndWait()
     {
         if (Interlocked.Exchange(ref _isWaiting, false))
         {

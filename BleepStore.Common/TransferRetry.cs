@@ -1,7 +1,7 @@
 namespace BleepStore.Common;
 
 /// <summary>Decides whether and when one request is attempted again.</summary>
-internal sealed class TransferRetry(TransferPolicy policy, TimeProvider time)
+internal sealed class TransferRetry(TransferPolicy policy, TransferLimits limits, TimeProvider time)
 {
     private const int AttemptsWithoutContact = 3;
     private const int AttemptsWhileOthersSucceed = 12;
@@ -36,7 +36,6 @@ internal sealed class TransferRetry(TransferPolicy policy, TimeProvider time)
     /// <summary>Counts a failure and waits until the next attempt is due. Returns false at once if there must be none.</summary>
     public async ValueTask<bool> WaitAsync(TransferFault fault, Exception cause, CancellationToken cancellationToken)
     {
-        var limits = policy.Limits;
         Failures++;
         _waited += time.GetElapsedTime(Volatile.Read(ref _idleSince));
         var canRetry = fault switch
@@ -64,9 +63,9 @@ internal sealed class TransferRetry(TransferPolicy policy, TimeProvider time)
 
     private bool CanWait(Exception cause, TimeSpan limit)
     {
-        if (policy.Limits.RequiresContact && policy.Responses == 0)
+        if (limits.RequiresContact && policy.Responses == 0)
         {
-            return Failures < AttemptsWithoutContact && _waited < policy.Limits.Stall;
+            return Failures < AttemptsWithoutContact && _waited < limits.Stall;
         }
 
         // The server responds, so this is no outage, and one bad object must not hold up the others for long.

@@ -70,7 +70,7 @@ internal sealed class TierCommands(CommandBuilder cli)
 
     private static string Describe(RecallProgress progress) =>
         progress.Phase != "moving"
-            ? $"{progress.Phase}..."
+            ? $"{LogText.EscapeControls(progress.Phase)}..."
             : string.Create(
                 CultureInfo.InvariantCulture,
                 $"moving: {progress.Versions} of {progress.TotalVersions} versions, "

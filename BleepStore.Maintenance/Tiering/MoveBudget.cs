@@ -1,9 +1,9 @@
-using BleepStore.Common;
+using BleepStore.Storage;
 
 namespace BleepStore.Maintenance.Tiering;
 
 /// <summary>Bounds the bandwidth and the memory of one tier's transitions or of one recall. Thread-safe.</summary>
-internal sealed class MoveBudget(BandwidthLimiter limiter) : IDisposable
+internal sealed class MoveBudget(LineRate rate) : IDisposable
 {
     /// <summary>The number of versions that move at the same time.</summary>
     public const int Versions = 16;
@@ -15,6 +15,8 @@ internal sealed class MoveBudget(BandwidthLimiter limiter) : IDisposable
 
     private readonly SemaphoreSlim _large = new(LargeBlobs);
     private long _copiedBytes;
+
+    public LineRate Rate => rate;
 
     /// <summary>The bytes that have been read for copying, including those of failed and unfinished moves.</summary>
     public long CopiedBytes => Interlocked.Read(ref _copiedBytes);
@@ -38,11 +40,13 @@ internal sealed class MoveBudget(BandwidthLimiter limiter) : IDisposable
         }
     }
 
-    /// <summary>Counts copied bytes, and waits until the rate limit covers them.</summary>
+    /// <summary>Counts copied bytes, and paces a copy between local disks. A provider's transfers are paced on the line.</summary>
     public ValueTask ChargeAsync(int bytes, CancellationToken cancellationToken)
     {
         Interlocked.Add(ref _copiedBytes, bytes);
-        return limiter.WaitAsync(bytes, cancellationToken);
+        return BackgroundCopy.Current is { UsesLine: true }
+            ? ValueTask.CompletedTask
+            : rate.Up.WaitAsync(bytes, cancellationToken);
     }
 
     public void Dispose() => _large.Dispose();

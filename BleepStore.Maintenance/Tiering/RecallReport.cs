@@ -25,7 +25,7 @@ internal sealed record RecallSettings(StorageTier Source, StorageTier? Target, s
 internal sealed record RecallLine(RecallProgress? Progress = null, RecallSummary? Summary = null);
 
 /// <summary>The state of a running recall.</summary>
-/// <param name="Phase"><c>counting</c>, <c>moving</c> or <c>verifying</c>.</param>
+/// <param name="Phase"><c>counting</c>, <c>moving</c>, <c>verifying</c>, or <c>waiting for storage</c> with the reason.</param>
 /// <param name="Versions">The versions that have moved.</param>
 /// <param name="Bytes">The bytes that have been copied.</param>
 internal sealed record RecallProgress(string Phase, long Versions, long TotalVersions, long Bytes, long TotalBytes);

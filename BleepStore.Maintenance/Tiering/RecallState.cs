@@ -1,9 +1,9 @@
-using BleepStore.Common;
+using BleepStore.Storage;
 
 namespace BleepStore.Maintenance.Tiering;
 
 /// <summary>The progress and the problems of one recall. Thread-safe.</summary>
-internal sealed class RecallState(RecallSettings settings, BandwidthLimiter limiter) : IDisposable
+internal sealed class RecallState(RecallSettings settings, LineRate rate) : IDisposable
 {
     private const int MaxMessages = 20;
 
@@ -15,9 +15,12 @@ internal sealed class RecallState(RecallSettings settings, BandwidthLimiter limi
 
     public RecallSettings Settings => settings;
 
-    public MoveBudget Budget { get; } = new(limiter);
+    public MoveBudget Budget { get; } = new(rate);
 
     public string Phase { get; set; } = "counting";
+
+    /// <summary>The transfers of the running pass, or null.</summary>
+    public BackgroundCopy? Copy { get; set; }
 
     public long AbortedUploads { get; set; }
 
@@ -50,7 +53,7 @@ internal sealed class RecallState(RecallSettings settings, BandwidthLimiter limi
             {
                 var totalBytes = _moved.Bytes + _remaining.Bytes;
                 return new(
-                    Phase,
+                    Copy?.Outage is { } outage ? $"waiting for storage ({outage.Message})" : Phase,
                     _moved.Versions,
                     _moved.Versions + _remaining.Versions,
                     Math.Min(Budget.CopiedBytes, totalBytes),

@@ -47,8 +47,8 @@ internal sealed class SegmentCopier(
         // A move to a tier frees space, so it must also work on a full disk.
         await using var space = address.Tier is null ? freeSpace.Reserve(length, tier: null, content) : null;
 
-        // A source that cannot be opened fails promptly, because there is no progress to keep yet.
-        var transfer = BackgroundCopy.Begin();
+        // A transition's job tries again, so it waits only once the source is open. A recall is one copy from its start.
+        var transfer = BackgroundCopy.Current ?? BackgroundCopy.Begin(BackgroundCopy.Move, budget.Rate);
         address = address with { IsEncrypted = !source.KeySalt.IsEmpty, IsReadBack = settings.ReadsCopiesBack };
         var blob = await pending.WriteAsync(storage, address, space?.Content ?? content, length, cancellationToken);
         var copy = new Segment(
@@ -67,8 +67,9 @@ internal sealed class SegmentCopier(
         try
         {
             crashPoints.Hit("tier.copied");
+            var interruptions = transfer.Interruptions;
             await VerifyAsync(copy, length, content, cancellationToken);
-            if (transfer.WasInterrupted && address.Tier is { } tier)
+            if (transfer.Interruptions != interruptions && address.Tier is { } tier)
             {
                 // Another copy of the store may have claimed the tier during the outage, and would delete this blob as an orphan.
                 await tiers.Require(tier).ConfirmOwnershipAsync(cancellationToken);

@@ -42,10 +42,10 @@ internal sealed partial class TierMover(
             return;
         }
 
-        var limiter = new BandwidthLimiter(settings.TransitionRate, jobs.Time);
+        var rate = new LineRate(settings.TransitionRate, jobs.Time);
         var moves = tiers
             .All.Select(tier =>
-                Job.Every("tier_transition", Timeout.InfiniteTimeSpan, token => MoveDueAsync(tier, limiter, token)) with
+                Job.Every("tier_transition", Timeout.InfiniteTimeSpan, token => MoveDueAsync(tier, rate, token)) with
                 {
                     Signal = new WorkSignal(),
                     GetInterval = () => tier.IsHeldBack ? HeldInterval : Timeout.InfiniteTimeSpan,
@@ -66,14 +66,14 @@ internal sealed partial class TierMover(
         );
     }
 
-    private async Task MoveDueAsync(StorageTier tier, BandwidthLimiter limiter, CancellationToken cancellationToken)
+    private async Task MoveDueAsync(StorageTier tier, LineRate rate, CancellationToken cancellationToken)
     {
         if (tier.IsHeldBack || backlog.ListBuckets(tier.Name).Length == 0)
         {
             return;
         }
 
-        using var pass = new Pass(tier, limiter);
+        using var pass = new Pass(tier, rate);
         await Parallel.ForEachAsync(
             ReadDueAsync(pass, cancellationToken),
             new ParallelOptions { MaxDegreeOfParallelism = MoveBudget.Versions, CancellationToken = cancellationToken },
@@ -214,7 +214,7 @@ internal sealed partial class TierMover(
     }
 
     /// <summary>The state of one tier's pass over the buckets.</summary>
-    private sealed class Pass(StorageTier tier, BandwidthLimiter limiter) : IDisposable
+    private sealed class Pass(StorageTier tier, LineRate rate) : IDisposable
     {
         private long _versions;
         private long _bytes;
@@ -223,7 +223,7 @@ internal sealed partial class TierMover(
 
         public StorageTier Tier => tier;
 
-        public MoveBudget Budget { get; } = new(limiter);
+        public MoveBudget Budget { get; } = new(rate);
 
         /// <summary>The buckets that were scanned to their end.</summary>
         public List<string> Scanned { get; } = [];

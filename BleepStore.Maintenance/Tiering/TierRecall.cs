@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using BleepStore.Common;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
@@ -44,7 +43,7 @@ internal sealed partial class TierRecall(
             cancellationToken,
             lifetime.ApplicationStopping
         );
-        using var state = new RecallState(settings, new BandwidthLimiter(settings.BytesPerSecond, time));
+        using var state = new RecallState(settings, new LineRate(settings.BytesPerSecond, time));
         var work = Task.Run(() => RunToEndAsync(state, stop.Token), CancellationToken.None);
         try
         {
@@ -231,6 +230,7 @@ internal sealed partial class TierRecall(
             await AbortUploadsAsync(state, cancellationToken);
         }
 
+        state.Copy = BackgroundCopy.Begin(BackgroundCopy.Move, state.Budget.Rate);
         await Parallel.ForEachAsync(
             scan.ListBucketsAsync(settings, cancellationToken)
                 .SelectMany(bucket => scan.ListVersionsAsync(bucket, settings, cancellationToken)),

@@ -51,6 +51,7 @@ internal sealed class BlobUpload(
     {
         using var failure = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var mayExist = false;
+        calls.Copy?.UsesLine = true;
         try
         {
             while (await ReadFrameAsync(content, cancellationToken) is { } frame)
@@ -167,6 +168,7 @@ internal sealed class BlobUpload(
                 await Uplink!.WaitToSendAsync(place, part.Length, cancellationToken);
             }
 
+            part.Rate = calls.Copy?.Rate.Up;
             await send(part);
             isStored = true;
             part.Recycle();
@@ -236,7 +238,7 @@ internal sealed class BlobUpload(
         string version;
         try
         {
-            version = await calls.RunAsync(
+            version = await _data.RunAsync(
                 WithoutDuplicates(token => provider.CopyAsync(staged, target, token)),
                 cancellationToken,
                 limit: calls.Timeouts.Copy

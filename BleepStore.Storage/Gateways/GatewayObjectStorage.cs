@@ -12,9 +12,6 @@ namespace BleepStore.Storage.Gateways;
 /// </summary>
 public sealed class GatewayObjectStorage : IObjectStorage
 {
-    internal const string IdentityName = "store.json";
-    private const int IdentityMaximumBytes = 4096;
-
     // The S3 limit for a single copy request. Other providers allow at least this much.
     private const long MaximumCopy = 5L << 30;
 
@@ -23,6 +20,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
     private readonly IBlobProvider _provider;
     private readonly ProviderCalls _calls;
     private readonly TimeProvider _time;
+    private readonly ProviderIdentityFile _identityFile;
     private readonly ProviderOwnerFile _ownerFile;
     private readonly AbandonedUploads _abandoned;
 
@@ -42,6 +40,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
         _provider = provider;
         _calls = new ProviderCalls(provider, timeouts ?? new ProviderTimeouts(), _time);
         _abandoned = new AbandonedUploads(_calls);
+        _identityFile = new ProviderIdentityFile(provider, _calls);
         _ownerFile = new ProviderOwnerFile(provider, _calls, isVersioned: naming == ObjectNaming.Key);
     }
 
@@ -97,7 +96,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
                 );
             }
 
-            storage._identity = await storage.ReadIdentityAsync(cancellationToken);
+            storage._identity = await storage._identityFile.ReadAsync(cancellationToken);
             return storage;
         }
         catch
@@ -122,30 +121,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
             throw new ForeignStoreException(_provider.Location, owner, storeId);
         }
 
-        var identity = new StoreIdentity(storeId, boot);
-        var existing = await ReadIdentityAsync(cancellationToken);
-        // Several servers of the same store may start concurrently. Keep the highest boot number.
-        while (existing is null || (existing.StoreId == storeId && existing.HighestBoot < boot))
-        {
-            try
-            {
-                using var content = Part.Of(identity.ToBytes());
-                await _calls.RunAsync(
-                    token =>
-                        _provider.PutAsync(new NewObject(IdentityName, MustBeNew: existing is null), content, token),
-                    cancellationToken,
-                    content
-                );
-                // If the provider lacks conditional writes, two stores can both create the file. Read the file back to see which store wrote last.
-                existing = existing is null ? await ReadIdentityAsync(cancellationToken) ?? identity : identity;
-            }
-            catch (ProviderFaultException) when (existing is null)
-            {
-                // Either another server created store.json first, or this write succeeded and its response was lost.
-                existing = await ReadIdentityAsync(cancellationToken);
-            }
-        }
-
+        var existing = await _identityFile.ClaimAsync(storeId, boot, cancellationToken);
         _identity =
             existing.StoreId == storeId
                 ? existing
@@ -327,7 +303,11 @@ public sealed class GatewayObjectStorage : IObjectStorage
 
     /// <inheritdoc/>
     public async ValueTask CheckHealthAsync(CancellationToken cancellationToken) =>
-        await _calls.RunAsync(token => _provider.FindAsync(IdentityName, token), cancellationToken, attempts: 1);
+        await _calls.RunAsync(
+            token => _provider.FindAsync(ProviderIdentityFile.Name, token),
+            cancellationToken,
+            attempts: 1
+        );
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _provider.DisposeAsync();
@@ -388,16 +368,12 @@ public sealed class GatewayObjectStorage : IObjectStorage
     {
         try
         {
-            return (await _calls.RunAsync(token => _provider.FindAsync(name, token), cancellationToken)).Length;
+            var found = await _calls.ForOpening.RunAsync(token => _provider.FindAsync(name, token), cancellationToken);
+            return found.Length;
         }
         catch (ProviderFaultException e) when (e.Kind == FaultKind.NotFound)
         {
             return null;
         }
     }
-
-    private async Task<StoreIdentity?> ReadIdentityAsync(CancellationToken cancellationToken) =>
-        await _calls.ReadSmallObjectAsync(IdentityName, IdentityMaximumBytes, cancellationToken) is { } bytes
-            ? StoreIdentity.Parse(bytes, $"{_provider.Location}/{IdentityName}")
-            : null;
 }

@@ -15,6 +15,12 @@ internal sealed class Part : ReadOnlyStream
     /// <summary>Invoked on every read.</summary>
     public Action? Progress { get; set; }
 
+    /// <summary>Invoked after each asynchronous read.</summary>
+    public Action? Sent { get; set; }
+
+    /// <summary>Paces the asynchronous reads, with which an SDK sends the part. It hashes with synchronous ones.</summary>
+    public BandwidthLimiter? Rate { get; set; }
+
     public IEnumerable<ReadOnlyMemory<byte>> Frames =>
         _frames.Select(
             (frame, index) =>
@@ -65,6 +71,15 @@ internal sealed class Part : ReadOnlyStream
 
         _frames.Clear();
         _length = 0;
+    }
+
+    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        var chunk = buffer[..Math.Min(buffer.Length, Rate?.ChunkBytes ?? int.MaxValue)];
+        var count = await base.ReadAsync(chunk, cancellationToken);
+        await (Rate?.WaitAsync(count, cancellationToken) ?? ValueTask.CompletedTask);
+        Sent?.Invoke();
+        return count;
     }
 
     public override int Read(Span<byte> buffer)

@@ -2,55 +2,69 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace BleepStore.Storage.Gateways;
 
-/// <summary>Timeout and retry settings for provider requests.</summary>
-internal sealed record ProviderTimeouts
-{
-    /// <summary>The limits of every request outside a <see cref="BackgroundCopy"/>.</summary>
-    public TransferLimits Requests { get; init; } = TransferLimits.Request;
-
-    /// <summary>The limits within a <see cref="BackgroundCopy"/>. A provider can throttle one object forever, which must not hold up a job.</summary>
-    public TransferLimits Background { get; init; } =
-        TransferLimits.Background with
-        {
-            Attempts = 10,
-            Throttling = TimeSpan.FromMinutes(10),
-        };
-
-    /// <summary>The timeout for a server-side copy, which sends no data until it completes.</summary>
-    public TimeSpan Copy { get; init; } = TimeSpan.FromMinutes(5);
-
-    /// <summary>How long to wait after a restart for the previous server process's last requests to reach the provider.</summary>
-    public TimeSpan InFlightGrace { get; init; } = TimeSpan.FromSeconds(10);
-
-    /// <summary>True to fail requests early when a <see cref="ProviderMonitor"/> finds the provider silent. False for a local provider.</summary>
-    public bool IsMonitored { get; init; } = true;
-}
-
 /// <summary>Runs provider requests under the <see cref="TransferPolicy"/>, and translates failures to storage exceptions.</summary>
-/// <param name="isBackground">True to wait out outages.</param>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore never allocates a wait handle.")]
-internal sealed class ProviderCalls(
-    IBlobProvider provider,
-    ProviderTimeouts timeouts,
-    TimeProvider time,
-    bool isBackground = false
-)
+internal sealed class ProviderCalls
 {
     private const int AttemptsInParallel = 2;
+    private const string TimedOut = "the request timed out";
 
-    private readonly SemaphoreSlim _retries = new(1);
-    private readonly TransferPolicy _policy = new(isBackground ? timeouts.Background : timeouts.Requests, time);
-    private readonly ProviderMonitor? _monitor =
-        timeouts.IsMonitored && !isBackground
-            ? new(() => ProbeAsync(provider, timeouts.Requests.Stall, time, CancellationToken.None), time)
+    private readonly IBlobProvider _provider;
+    private readonly TimeProvider _time;
+    private readonly SemaphoreSlim _retries;
+    private readonly TransferPolicy _policy;
+    private readonly ProviderMonitor? _monitor;
+    private readonly BackgroundCopy? _copy;
+    private readonly TransferLimits? _limits;
+
+    public ProviderCalls(IBlobProvider provider, ProviderTimeouts timeouts, TimeProvider time)
+    {
+        Timeouts = timeouts;
+        _provider = provider;
+        _time = time;
+        _retries = new SemaphoreSlim(1);
+        _policy = new TransferPolicy(timeouts.Requests, time);
+        _monitor = timeouts.IsMonitored
+            ? new(async () => await ProbeAsync(CancellationToken.None) != FaultKind.Transient, time)
             : null;
-    private readonly ProviderCalls? _background =
-        timeouts.IsMonitored && !isBackground ? new(provider, timeouts, time, isBackground: true) : null;
+    }
 
-    public ProviderTimeouts Timeouts => timeouts;
+    private ProviderCalls(ProviderCalls shared, BackgroundCopy copy, bool isOpening)
+    {
+        Timeouts = shared.Timeouts;
+        _provider = shared._provider;
+        _time = shared._time;
+        _retries = shared._retries;
+        _monitor = shared._monitor;
+        _copy = copy;
+        _policy = copy.GetPolicy(_provider, _time);
+        if (isOpening)
+        {
+            _limits = _policy.Limits with
+            {
+                Attempts = Timeouts.Requests.Attempts,
+                Throttling = Timeouts.Requests.Throttling,
+            };
+        }
+    }
+
+    public ProviderTimeouts Timeouts { get; }
+
+    /// <summary>The copy that the current flow belongs to. Null for a client's request, and for a local provider.</summary>
+    public BackgroundCopy? Copy => Timeouts.IsMonitored ? BackgroundCopy.Current : null;
 
     /// <summary>The instance for a blob's data in the current flow. Deletions and ownership tokens must never wait out an outage.</summary>
-    public ProviderCalls ForData => BackgroundCopy.Current is null ? this : _background ?? this;
+    public ProviderCalls ForData => PatientCopy is { } copy ? new(this, copy, isOpening: false) : this;
+
+    /// <summary>
+    /// The instance for a download's first request, which has no progress to keep. A bad blob fails promptly, and so does a provider that
+    /// has been unavailable since the copy began.
+    /// </summary>
+    public ProviderCalls ForOpening =>
+        PatientCopy is { } copy && _monitor?.RespondedAt > copy.StartedAt ? new(this, copy, isOpening: true) : this;
+
+    private BackgroundCopy? PatientCopy =>
+        Copy is { } copy && !copy.GetPolicy(_provider, _time).HasGivenUp ? copy : null;
 
     /// <summary>Runs a request, retrying transient failures.</summary>
     /// <param name="request">Makes one attempt.</param>
@@ -75,7 +89,7 @@ internal sealed class ProviderCalls(
         for (var attempt = 1; ; attempt++)
         {
             // On a line that keeps resetting, parts that share it might never finish between two resets.
-            if (isBackground && body is not null && attempt == AttemptsInParallel + 1)
+            if (_copy is not null && body is not null && attempt == AttemptsInParallel + 1)
             {
                 await turn.TakeAsync(cancellationToken);
             }
@@ -84,6 +98,7 @@ internal sealed class ProviderCalls(
             if (body is not null)
             {
                 body.Position = 0;
+                body.Sent = _copy is null ? null : OnSent;
                 body.Progress = () =>
                 {
                     stall.Restart();
@@ -101,7 +116,7 @@ internal sealed class ProviderCalls(
             catch (Exception e)
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                var fault = stall.HasExpired ? new(FaultKind.Transient, "the request timed out") : provider.Classify(e);
+                var fault = stall.HasExpired ? new(FaultKind.Transient, TimedOut) : _provider.Classify(e);
                 if (fault.Kind != FaultKind.Transient)
                 {
                     _monitor?.OnResponse();
@@ -142,7 +157,7 @@ internal sealed class ProviderCalls(
             mayRetry
         );
 
-    /// <summary>Waits for a request to end, or cancels it and returns true if the provider responds to nothing.</summary>
+    /// <summary>Waits for a request to end, or cancels a client's request and returns true if the provider responds to nothing.</summary>
     /// <param name="request">The running request.</param>
     /// <param name="stall">Cancels the request.</param>
     /// <param name="body">The request's body.</param>
@@ -150,22 +165,31 @@ internal sealed class ProviderCalls(
     {
         if (_monitor is not null && !await _monitor.WaitAsync(request, body))
         {
-            await stall.ExpireAsync();
-            return true;
+            if (_copy is null)
+            {
+                await stall.ExpireAsync();
+                return true;
+            }
+
+            // The connection may survive the outage.
+            _copy.OnInterrupted();
+            ReportOutage("no response");
+            await request.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         if (request.IsCompletedSuccessfully)
         {
             _monitor?.OnResponse();
+            _policy.EndWait();
         }
 
         return false;
     }
 
-    public TransferRetry BeginRetry() => _policy.Begin();
+    public TransferRetry BeginRetry() => _policy.Begin(_limits);
 
     public StallTimer StartStallTimer(CancellationToken cancellationToken, TimeSpan? limit = null) =>
-        new(limit ?? _policy.Limits.Stall, time, cancellationToken);
+        new(limit ?? _policy.Limits.Stall, _time, cancellationToken);
 
     /// <inheritdoc cref="TransferRetry.WaitAsync"/>
     public async ValueTask<bool> WaitAsync(
@@ -177,29 +201,32 @@ internal sealed class ProviderCalls(
     {
         if (kind is not (FaultKind.Transient or FaultKind.Throttled))
         {
+            _policy.EndWait();
             return false;
         }
 
         var fault = kind == FaultKind.Throttled ? TransferFault.Throttled : TransferFault.Failed;
-        if (isBackground)
+        _copy?.OnInterrupted();
+
+        // While the provider responds to other requests, one blob that always fails must not hold up the job.
+        if (_copy is not null && await ProbeAsync(cancellationToken) is FaultKind.Transient or FaultKind.Throttled)
         {
-            // While the provider responds to other requests, one blob that always fails must not hold up the job.
-            BackgroundCopy.Current?.OnInterrupted();
-            if (
-                fault == TransferFault.Failed
-                && !await ProbeAsync(provider, timeouts.Requests.Stall, time, cancellationToken)
-            )
-            {
-                fault = TransferFault.Unavailable;
-            }
+            fault = TransferFault.Unavailable;
+            ReportOutage(cause is OperationCanceledException ? TimedOut : _provider.Classify(cause).Message);
         }
 
-        return await retry.WaitAsync(fault, cause, cancellationToken);
+        var canRetry = await retry.WaitAsync(fault, cause, cancellationToken);
+        if (!canRetry)
+        {
+            _policy.EndWait();
+        }
+
+        return canRetry;
     }
 
     /// <summary>Waits long enough for the last requests of an earlier server process to reach the provider.</summary>
     public Task WaitForInFlightRequestsAsync(CancellationToken cancellationToken) =>
-        Task.Delay(timeouts.InFlightGrace, time, cancellationToken);
+        Task.Delay(Timeouts.InFlightGrace, _time, cancellationToken);
 
     /// <summary>Reads up to <paramref name="maximumBytes"/> of an object. Returns null if it does not exist.</summary>
     public async Task<byte[]?> ReadSmallObjectAsync(string name, int maximumBytes, CancellationToken cancellationToken)
@@ -209,7 +236,7 @@ internal sealed class ProviderCalls(
             return await RunAsync(
                 async token =>
                 {
-                    using var content = await provider.GetAsync(name, 0, maximumBytes, token);
+                    using var content = await _provider.GetAsync(name, 0, maximumBytes, token);
                     var bytes = new byte[maximumBytes];
                     var length = await content.Stream.ReadAtLeastAsync(
                         bytes,
@@ -236,19 +263,19 @@ internal sealed class ProviderCalls(
                 attempts,
                 cause
             ),
-            FaultKind.Full => new StorageFullException($"{provider.Location} is out of space: {fault.Message}", cause),
+            FaultKind.Full => new StorageFullException($"{_provider.Location} is out of space: {fault.Message}", cause),
             FaultKind.Throttled => new StorageUnavailableException(
-                $"{provider.Location} is throttling requests: {fault.Message}",
+                $"{_provider.Location} is throttling requests: {fault.Message}",
                 isThrottled: true,
                 cause
             ),
             FaultKind.Transient => new StorageUnavailableException(
-                $"{provider.Location} cannot be reached: {fault.Message}",
+                $"{_provider.Location} cannot be reached: {fault.Message}",
                 isThrottled: false,
                 cause
             ),
             FaultKind.Archived => new StorageUnavailableException(
-                $"The provider has archived this data in {provider.Location}. "
+                $"The provider has archived this data in {_provider.Location}. "
                     + $"Restore it there, and remove the provider's rule that archives it. {fault.Message}",
                 isThrottled: false,
                 cause
@@ -258,7 +285,7 @@ internal sealed class ProviderCalls(
                 IsArchived = true,
             },
             _ => new StorageUnavailableException(
-                $"{provider.Location} rejected the request: {fault.Message}",
+                $"{_provider.Location} rejected the request: {fault.Message}",
                 isThrottled: false,
                 cause
             )
@@ -267,22 +294,27 @@ internal sealed class ProviderCalls(
             },
         };
 
-    private static async Task<bool> ProbeAsync(
-        IBlobProvider provider,
-        TimeSpan timeout,
-        TimeProvider time,
-        CancellationToken cancellationToken
-    )
+    private void OnSent()
     {
-        using var limit = new StallTimer(timeout, time, cancellationToken);
+        _policy.EndWait();
+        JobState.Current?.ReportProgress();
+    }
+
+    private void ReportOutage(string reason) =>
+        _policy.OnOutage(new StorageUnavailableException($"{_provider.Location}: {reason}"));
+
+    /// <summary>Sends a cheap request, and returns its fault or null.</summary>
+    private async Task<FaultKind?> ProbeAsync(CancellationToken cancellationToken)
+    {
+        using var limit = new StallTimer(Timeouts.Requests.Stall, _time, cancellationToken);
         try
         {
-            await provider.FindAsync(IOwnerFile.Name, limit.Token);
-            return true;
+            await _provider.FindAsync(IOwnerFile.Name, limit.Token);
+            return null;
         }
         catch (Exception e)
         {
-            return !limit.Token.IsCancellationRequested && provider.Classify(e).Kind != FaultKind.Transient;
+            return limit.Token.IsCancellationRequested ? FaultKind.Transient : _provider.Classify(e).Kind;
         }
     }
 
@@ -293,12 +325,12 @@ internal sealed class ProviderCalls(
         CancellationToken cancellationToken
     )
     {
-        if (provider.Secret is not { IsFixed: false } secret)
+        if (_provider.Secret is not { IsFixed: false } secret)
         {
             return request(cancellationToken);
         }
 
-        return secret.LogInAsync(AttemptAsync, e => provider.Classify(e).Kind == FaultKind.Rejected).AsTask();
+        return secret.LogInAsync(AttemptAsync, e => _provider.Classify(e).Kind == FaultKind.Rejected).AsTask();
 
         async ValueTask<T> AttemptAsync(string _)
         {

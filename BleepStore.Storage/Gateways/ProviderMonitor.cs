@@ -17,11 +17,16 @@ internal sealed class ProviderMonitor(Func<Task<bool>> probe, TimeProvider time)
 
     private long _responses;
     private long _probedAt = long.MinValue;
+    private long _respondedAt;
     private volatile bool _isSilent;
+
+    /// <summary>The timestamp of the latest response, on the system's clock.</summary>
+    public long RespondedAt => Volatile.Read(ref _respondedAt);
 
     public void OnResponse()
     {
         Interlocked.Increment(ref _responses);
+        Volatile.Write(ref _respondedAt, TimeProvider.System.GetTimestamp());
         _isSilent = false;
     }
 

@@ -20,6 +20,7 @@ internal sealed class ProviderReadStream : ReadOnlyStream
     private byte[]? _frame;
     private long _number = -1;
     private ProviderContent? _content;
+    private bool _hasConnected;
 
     private ProviderReadStream(
         IBlobProvider provider,
@@ -84,6 +85,12 @@ internal sealed class ProviderReadStream : ReadOnlyStream
         var count = (int)Math.Min(Math.Min(_format.DataSize - within, _end - _position), buffer.Length);
         _frame.AsMemory(within, count).CopyTo(buffer);
         _position += count;
+        if (_calls.Copy is { } copy)
+        {
+            copy.UsesLine = true;
+            await copy.Rate.Down.WaitAsync(count, cancellationToken);
+        }
+
         return count;
     }
 
@@ -169,12 +176,14 @@ internal sealed class ProviderReadStream : ReadOnlyStream
         var to = Math.Min((lastFrame + 1) * _format.StoredChunkSize, _format.StoredLength(_blob.Length));
         try
         {
-            var content = await _calls.ForData.RunAsync(
+            var calls = _hasConnected ? _calls.ForData : _calls.ForOpening;
+            var content = await calls.RunAsync(
                 token => _provider.GetAsync(_name, from, to - from, token),
                 cancellationToken
             );
             if (content.TotalLength == _format.StoredLength(_blob.Length))
             {
+                _hasConnected = true;
                 return content;
             }
 

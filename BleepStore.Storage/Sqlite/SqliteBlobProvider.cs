@@ -103,7 +103,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
                 }
 
                 // The control files are exempt, so that a full store still starts.
-                if (target.Name is not (GatewayObjectStorage.IdentityName or IOwnerFile.Name))
+                if (target.Name is not (ProviderIdentityFile.Name or IOwnerFile.Name))
                 {
                     RequireSpace(content.Length);
                 }

@@ -12,19 +12,11 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
     /// <summary>Precedes the tier's name in <see cref="StoredBlob.Backend"/>.</summary>
     public const string BackendPrefix = "tier:";
 
-    private static readonly TierVerdict Unchecked = new("It has not responded yet.", IsOwned: false);
-
     // A provider's retries take up to a minute, which is longer than clients wait.
     private static readonly TimeSpan OutageReadLimit = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan UncheckedReadLimit = TimeSpan.FromSeconds(15);
 
-    private readonly CancellationTokenSource _closing = new();
-    private readonly Lock _gate = new();
-    private Task _running = Task.CompletedTask;
-    private Task? _waiting;
-    private volatile TierVerdict _verdict = Unchecked;
-    private volatile DeletionAllowance? _allowance;
-    private bool _isDisposed;
+    private readonly TierChecks _checks = new(guard, time);
 
     public TierDefinition Definition => definition;
 
@@ -43,22 +35,22 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
     public string Location => definition.Location;
 
     /// <summary>What the latest check found wrong, or null if the tier is fully usable.</summary>
-    public string? Problem => _verdict.Problem;
+    public string? Problem => _checks.Verdict.Problem;
 
     /// <summary>True if the latest check proved that the location belongs to this metadata.</summary>
-    public bool IsOwned => _verdict.IsOwned;
+    public bool IsOwned => _checks.Verdict.IsOwned;
 
     /// <summary>True if the latest check found the tier at its location, owned or not. A failed read then concerns only that blob.</summary>
-    public bool IsReadable => _verdict is { IsOwned: true } or { IsForeign: true };
+    public bool IsReadable => _checks.Verdict is { IsOwned: true } or { IsForeign: true };
 
     /// <inheritdoc cref="TierVerdict.IsHeldBack"/>
-    public bool IsHeldBack => _verdict.IsHeldBack;
+    public bool IsHeldBack => _checks.Verdict.IsHeldBack;
 
     /// <inheritdoc cref="TierVerdict.IsLeftToOriginal"/>
-    public bool IsLeftToOriginal => _verdict.IsLeftToOriginal;
+    public bool IsLeftToOriginal => _checks.Verdict.IsLeftToOriginal;
 
     /// <summary>True while another server of the store lacks the tier, such as during the rolling restart that adds it.</summary>
-    public bool IsMissingOnPeer => _verdict.IsMissingOnPeer;
+    public bool IsMissingOnPeer => _checks.Verdict.IsMissingOnPeer;
 
     public ArchivedBlobs Archived { get; } = new();
 
@@ -84,13 +76,13 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
         backend.StartsWith(BackendPrefix, StringComparison.Ordinal) ? backend[BackendPrefix.Length..] : null;
 
     /// <summary>Updates <see cref="Problem"/> by a check that begins after this call. Concurrent callers share one. Throws only if canceled.</summary>
-    public Task CheckAsync(CancellationToken cancellationToken) => StartCheckAsync().WaitAsync(cancellationToken);
+    public Task CheckAsync(CancellationToken cancellationToken) => _checks.StartAsync().WaitAsync(cancellationToken);
 
     /// <summary>Checks again that blobs may be deleted. Fails at once during a known outage, so that it delays no other deletions.</summary>
     /// <exception cref="StorageUnavailableException">Nothing may be deleted.</exception>
     public async ValueTask VerifyOwnershipAsync(CancellationToken cancellationToken)
     {
-        if (IsOwned || ReferenceEquals(_verdict, Unchecked))
+        if (IsOwned || _checks.IsUnchecked)
         {
             guard.PrepareDeletion();
             await CheckAsync(cancellationToken);
@@ -104,6 +96,7 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
     public async ValueTask ConfirmOwnershipAsync(CancellationToken cancellationToken)
     {
         await CheckAsync(cancellationToken);
+        await _checks.WaitOutOutageAsync(cancellationToken);
         if (!IsOwned)
         {
             throw Unavailable();
@@ -118,9 +111,20 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
     )
     {
         var storage = await PrepareWriteAsync(address.Id, cancellationToken);
+        var interruptions = BackgroundCopy.Current?.Interruptions;
         try
         {
-            return await storage.WriteAsync(address, content, length, cancellationToken) with { Backend = Backend };
+            var blob = await storage.WriteAsync(address, content, length, cancellationToken);
+            if (interruptions != BackgroundCopy.Current?.Interruptions)
+            {
+                // Another copy of the store may have claimed the tier during the outage, and would delete this blob as an orphan.
+                await ConfirmOwnershipAsync(cancellationToken);
+            }
+
+            return blob with
+            {
+                Backend = Backend,
+            };
         }
         catch (Exception e)
             when (e
@@ -143,8 +147,9 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
         CancellationToken cancellationToken
     )
     {
-        var verdict = _verdict;
-        if (BackgroundCopy.Current is not null || (!verdict.IsUnreachable && !ReferenceEquals(verdict, Unchecked)))
+        var isUnchecked = _checks.IsUnchecked;
+        var verdict = _checks.Verdict;
+        if (BackgroundCopy.Current is not null || (!verdict.IsUnreachable && !isUnchecked))
         {
             return await OpenBlobAsync(blob, offset, length, cancellationToken);
         }
@@ -203,9 +208,9 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
     public async ValueTask DeleteAsync(StoredBlob blob, CancellationToken cancellationToken)
     {
         await CheckOnceAsync(cancellationToken);
-        if (_allowance is { } allowance && !guard.IsReadOnly)
+        if (_checks.Allowance is { } allowance && !guard.IsReadOnly)
         {
-            await allowance.TakeAsync(() => IsOwned && _allowance == allowance, CheckAsync, cancellationToken);
+            await allowance.TakeAsync(() => IsOwned && _checks.Allowance == allowance, CheckAsync, cancellationToken);
         }
 
         var storage = RequireChangeable(IsOwned);
@@ -248,25 +253,7 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
         }
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        Task last;
-        lock (_gate)
-        {
-            if (_isDisposed)
-            {
-                return;
-            }
-
-            _isDisposed = true;
-            last = _waiting ?? _running;
-        }
-
-        await _closing.CancelAsync();
-        await last;
-        await guard.DisposeAsync();
-        _closing.Dispose();
-    }
+    public ValueTask DisposeAsync() => _checks.DisposeAsync();
 
     // A connection is closed when its location turns out to be the wrong one, even if it is in use.
     private static bool IsOutage(Exception e) =>
@@ -304,45 +291,8 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
         return null;
     }
 
-    private Task StartCheckAsync()
-    {
-        lock (_gate)
-        {
-            return _isDisposed ? Task.CompletedTask : _waiting ??= CheckAfterAsync(_running);
-        }
-    }
-
-    private async Task CheckAfterAsync(Task previous)
-    {
-        await previous.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        lock (_gate)
-        {
-            _running = _waiting!;
-            _waiting = null;
-        }
-
-        try
-        {
-            var verdict = await guard.CheckAsync(_closing.Token);
-            _allowance = verdict.IsUnrenewed ? _allowance ?? new DeletionAllowance(time) : null;
-            _verdict = verdict;
-        }
-        catch (Exception e)
-        {
-            _verdict = _verdict with
-            {
-                Problem = e.Message,
-                IsOwned = false,
-                IsForeign = false,
-                IsHeldBack = false,
-                IsFull = false,
-                IsUnreachable = true,
-            };
-        }
-    }
-
     private Task CheckOnceAsync(CancellationToken cancellationToken) =>
-        ReferenceEquals(_verdict, Unchecked) ? CheckAsync(cancellationToken) : Task.CompletedTask;
+        _checks.IsUnchecked ? CheckAsync(cancellationToken) : Task.CompletedTask;
 
     // Reads go to the provider even during a known outage, so that they succeed as soon as it ends.
     private async ValueTask<IObjectStorage> ConnectAsync(CancellationToken cancellationToken)
@@ -358,7 +308,8 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
     private async ValueTask<IObjectStorage> PrepareWriteAsync(BlobId blob, CancellationToken cancellationToken)
     {
         await CheckOnceAsync(cancellationToken);
-        if (_verdict is { IsFull: true } full)
+        await _checks.WaitOutOutageAsync(cancellationToken);
+        if (_checks.Verdict is { IsFull: true } full)
         {
             throw new StorageFullException($"Tier {Name} is full. {full.Problem}");
         }
@@ -372,7 +323,7 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
     private async ValueTask ConfirmAbsenceAsync(CancellationToken cancellationToken)
     {
         await CheckAsync(cancellationToken);
-        if (_verdict.IsForeign)
+        if (_checks.Verdict.IsForeign)
         {
             throw new StorageUnavailableException(
                 $"The data is missing from tier {Name}, which this metadata does not own. Its owner may have deleted it, or the location is outdated."
@@ -395,7 +346,7 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
     // One failed blob proves no outage, so a check decides.
     private StorageUnavailableException OnFailed(Exception error)
     {
-        _ = IsReadable ? StartCheckAsync() : null;
+        _ = IsReadable ? _checks.StartAsync() : null;
         return error as StorageUnavailableException
             ?? new($"Tier {Name} is unavailable. {error.Message}", isThrottled: false, error);
     }

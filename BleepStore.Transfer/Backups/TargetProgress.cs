@@ -1,5 +1,7 @@
 using BleepStore.Maintenance.Integrity;
+using BleepStore.Storage;
 using BleepStore.Transfer.Backups.Targets;
+using BleepStore.Transfer.Remote;
 
 namespace BleepStore.Transfer.Backups;
 
@@ -12,10 +14,18 @@ internal static class TargetProgress
     // The renewals of the lock must not hide that a run has stalled.
     private const int MaxLockBytes = 64;
 
+    /// <summary>Also makes the rest of the calling method a <see cref="BackgroundCopy"/> at the target's rate, for gateway storage and tiers.</summary>
     public static void Attach(IBackupTarget target, CheckRun progress)
     {
+        var rate = new LineRate(target.Line.BytesPerSecond, TimeProvider.System);
+        var copy = BackgroundCopy.Begin(BackgroundCopy.Command, rate);
+        string? forTarget = null;
+        copy.OnWaiting = ShowWaiting;
         target.Line.OnWaiting += reason =>
-            progress.Waiting = reason is null ? null : $"waiting for the target ({reason})";
+        {
+            forTarget = reason is null ? null : $"waiting for the target ({reason})";
+            ShowWaiting();
+        };
         target.Line.OnMoved = bytes =>
         {
             if (progress.Phase == DataPhase && Math.Abs(bytes) > MaxLockBytes)
@@ -23,5 +33,10 @@ internal static class TargetProgress
                 progress.CountMovedBytes(bytes);
             }
         };
+
+        void ShowWaiting() =>
+            progress.Waiting = copy.Outage is { } cause
+                ? $"waiting for storage ({TransferLine.Describe(cause)})"
+                : forTarget;
     }
 }

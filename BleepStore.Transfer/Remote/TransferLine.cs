@@ -6,22 +6,20 @@ namespace BleepStore.Transfer.Remote;
 /// <summary>Applies the <see cref="TransferPolicy"/> and a rate limit to all traffic with one server, and reports on it. Thread-safe.</summary>
 internal sealed class TransferLine
 {
-    private const int MinChunkBytes = 1 << 10;
-    private const int MaxChunkBytes = 256 << 10;
-    private const int ChunksPerSecond = 32;
     private const int MaxReasonLength = 500;
 
     private static readonly TimeSpan MaxBurst = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(10);
 
     private readonly TimeProvider _time;
-    private BandwidthLimiter? _limiter;
+    private BandwidthLimiter _limiter;
     private long _movedBytes;
     private long _interruptions;
 
     public TransferLine(TransferLimits limits, TimeProvider time)
     {
         _time = time;
+        _limiter = new BandwidthLimiter(bytesPerSecond: 0, time);
         Policy = new TransferPolicy(limits, time, ReportWaiting);
     }
 
@@ -40,16 +38,19 @@ internal sealed class TransferLine
     public long Interruptions => Interlocked.Read(ref _interruptions);
 
     /// <summary>The most bytes to move between two calls of <see cref="MeterAsync"/>.</summary>
-    public int ChunkBytes { get; private set; } = MaxChunkBytes;
+    public int ChunkBytes => _limiter.ChunkBytes;
+
+    /// <summary>The rate, or 0 for none.</summary>
+    public long BytesPerSecond { get; private set; }
+
+    /// <summary>Makes the cause of an outage printable.</summary>
+    public static string Describe(Exception cause) => LogText.Escape(RemoteFailures.Describe(cause), MaxReasonLength);
 
     /// <summary>Sets the rate, or none for 0. Call it before the first transfer.</summary>
     public void Limit(long bytesPerSecond)
     {
-        _limiter = bytesPerSecond == 0 ? null : new BandwidthLimiter(bytesPerSecond, _time, MaxBurst);
-        ChunkBytes =
-            bytesPerSecond == 0
-                ? MaxChunkBytes
-                : (int)Math.Clamp(bytesPerSecond / ChunksPerSecond, MinChunkBytes, MaxChunkBytes);
+        BytesPerSecond = bytesPerSecond;
+        _limiter = new BandwidthLimiter(bytesPerSecond, _time, MaxBurst);
     }
 
     /// <summary>Prints a message when transfers begin to wait, and when they continue.</summary>
@@ -66,9 +67,9 @@ internal sealed class TransferLine
         for (var left = bytes; left > 0; left -= ChunkBytes)
         {
             var count = Math.Min(left, ChunkBytes);
-            await (_limiter?.WaitAsync(count, cancellationToken) ?? ValueTask.CompletedTask);
+            await _limiter.WaitAsync(count, cancellationToken);
             Interlocked.Add(ref _movedBytes, count);
-            Policy.OnProgress();
+            Policy.EndWait();
             OnMoved?.Invoke(count);
         }
     }
@@ -107,6 +108,6 @@ internal sealed class TransferLine
     private void ReportWaiting(Exception? cause)
     {
         Interlocked.Increment(ref _interruptions);
-        OnWaiting?.Invoke(cause is null ? null : LogText.Escape(RemoteFailures.Describe(cause), MaxReasonLength));
+        OnWaiting?.Invoke(cause is null ? null : Describe(cause));
     }
 }

@@ -5,6 +5,7 @@ using BleepStore.Api.CommandLine;
 using BleepStore.Maintenance.Tiering;
 using BleepStore.Metadata.Listing;
 using BleepStore.S3.Accounts;
+using BleepStore.Storage;
 using BleepStore.Tests.EndToEnd.Tiers;
 using BleepStore.Tests.Faults.Crash;
 using BleepStore.Tests.Support.Http;
@@ -164,7 +165,7 @@ internal sealed class PromiseSource : IAsyncDisposable
             new VersionListQuery(key, "", null, null, 1000),
             Token
         );
-        using var budget = new MoveBudget(new BandwidthLimiter(bytesPerSecond: 0, TimeProvider.System));
+        using var budget = new MoveBudget(new LineRate(bytesPerSecond: 0, TimeProvider.System));
         foreach (
             var (version, isLatest) in page.Versions.Where(row => row.Version.Key == key && !row.Version.IsDeleteMarker)
         )

@@ -229,7 +229,7 @@ public sealed class TierMoverTests : IAsyncLifetime
             Tier: null,
             "STANDARD"
         );
-        using var budget = new MoveBudget(new BandwidthLimiter(0, TimeProvider.System));
+        using var budget = new MoveBudget(new LineRate(0, TimeProvider.System));
         await Should.ThrowAsync<IOException>(() =>
             _host.Services.GetRequiredService<VersionMover>().MoveAsync(recall, budget, Token)
         );

@@ -41,6 +41,7 @@ public sealed class ProviderRetryPolicyTests
 
     [Theory]
     [InlineData(500, 60)]
+    [InlineData(503, 60)]
     [InlineData(404, 10)]
     public async Task A_background_copy_is_retried_without_limit_only_while_the_whole_provider_fails(
         int probeStatus,
@@ -58,7 +59,7 @@ public sealed class ProviderRetryPolicyTests
             "bucket",
             ""
         );
-        var copy = BackgroundCopy.Begin();
+        var copy = BackgroundCopy.Begin(BackgroundCopy.Move, new LineRate(bytesPerSecond: 0, _time));
         var calls = new ProviderCalls(provider, new ProviderTimeouts(), _time).ForData;
         var attempts = 0;
 
@@ -70,7 +71,7 @@ public sealed class ProviderRetryPolicyTests
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
 
         attempts.ShouldBe(expectedAttempts);
-        copy.WasInterrupted.ShouldBeTrue();
+        copy.Interruptions.ShouldBePositive();
     }
 
     [Fact]

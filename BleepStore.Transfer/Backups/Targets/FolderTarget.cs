@@ -14,6 +14,8 @@ namespace BleepStore.Transfer.Backups.Targets;
 internal sealed class FolderTarget : IBackupTarget, IFatalErrors
 {
     private const string TemporarySuffix = ".unfinished";
+    private const int MinSliceBytes = 16 << 10;
+    private const int SlicesPerSecond = 4;
 
     private readonly PhysicalFileSystem _files;
     private readonly string _root;
@@ -27,7 +29,10 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
 
     public string Name => _root;
 
-    public TransferLine Line { get; } = new(TransferLimits.Command, TimeProvider.System);
+    public TransferLine Line { get; init; } = new(TransferLimits.Command, TimeProvider.System);
+
+    private long SliceBytes =>
+        Line.BytesPerSecond == 0 ? long.MaxValue : Math.Max(MinSliceBytes, Line.BytesPerSecond / SlicesPerSecond);
 
     public ValueTask RemoveUnfinishedAsync(Func<string, bool> isOwn, CancellationToken cancellationToken) =>
         Guard("cleaned up", _root, () =>
@@ -54,8 +59,7 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
         cancellationToken.ThrowIfCancellationRequested();
         var path = PathOf(name);
         var temporary = path + TemporarySuffix;
-        await Line.MeterAsync(content.Length, cancellationToken);
-        await Guard("written", path, () =>
+        try
         {
             var directory = Path.GetDirectoryName(path)!;
             _files.CreateDirectory(directory);
@@ -63,12 +67,7 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
             _files.Delete(temporary);
             try
             {
-                using (var file = _files.CreateFile(temporary, content.Length))
-                {
-                    file.Write(content.Span, 0);
-                    file.Sync();
-                }
-
+                await WriteSlicesAsync(temporary, content, cancellationToken);
                 _files.Replace(temporary, path);
             }
             catch
@@ -79,8 +78,11 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
 
             using var names = _files.OpenDirectory(directory);
             names.Sync();
-            return ValueTask.CompletedTask;
-        });
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw ToException("written", path, e);
+        }
     }
 
     public async ValueTask<int?> ReadAsync(
@@ -94,9 +96,8 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
         var path = PathOf(name);
         try
         {
-            var count = Read();
-            await Line.MeterAsync(count ?? 0, cancellationToken);
-            return count;
+            using var file = Open(path);
+            return file is null ? null : await ReadSlicesAsync(file, offset, buffer, cancellationToken);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -108,9 +109,7 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
 
         int? Read()
         {
-            using var file = StrictPath.Exists(Path.GetDirectoryName(path)!)
-                ? _files.OpenFile(path, writable: false)
-                : null;
+            using var file = Open(path);
             return file?.Read(buffer.Span, offset);
         }
     }
@@ -159,6 +158,44 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
 
     /// <summary>Keeps the process running after a failed fsync. The write then throws, which fails only the backup.</summary>
     void IFatalErrors.End(Exception exception) { }
+
+    // Each slice is synced, because a network file system would otherwise send the whole file in one burst.
+    private async Task WriteSlicesAsync(string path, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
+    {
+        using var file = _files.CreateFile(path, content.Length);
+        var written = 0;
+        do
+        {
+            var count = (int)Math.Min(SliceBytes, content.Length - written);
+            await Line.MeterAsync(count, cancellationToken);
+            file.Write(content.Span.Slice(written, count), written);
+            file.Sync();
+            written += count;
+        } while (written < content.Length);
+    }
+
+    private async ValueTask<int> ReadSlicesAsync(
+        IStorageFile file,
+        long offset,
+        Memory<byte> buffer,
+        CancellationToken cancellationToken
+    )
+    {
+        var total = 0;
+        int count;
+        do
+        {
+            var slice = buffer.Slice(total, (int)Math.Min(SliceBytes, buffer.Length - total));
+            count = file.Read(slice.Span, offset + total);
+            await Line.MeterAsync(count, cancellationToken);
+            total += count;
+        } while (count == SliceBytes);
+
+        return total;
+    }
+
+    private IStorageFile? Open(string path) =>
+        StrictPath.Exists(Path.GetDirectoryName(path)!) ? _files.OpenFile(path, writable: false) : null;
 
     private IEnumerable<BackupFile> List(string folder)
     {
@@ -236,9 +273,14 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            var message = $"{path} cannot be {action}: {e.Message}";
-            var isFull = e is StorageFullException || (e is IOException error && DurableFile.IsFull(error));
-            throw isFull ? BackupTargetException.Full(message, e) : new BackupTargetException(message, e);
+            throw ToException(action, path, e);
         }
+    }
+
+    private static BackupTargetException ToException(string action, string path, Exception e)
+    {
+        var message = $"{path} cannot be {action}: {e.Message}";
+        var isFull = e is StorageFullException || (e is IOException error && DurableFile.IsFull(error));
+        return isFull ? BackupTargetException.Full(message, e) : new BackupTargetException(message, e);
     }
 }
