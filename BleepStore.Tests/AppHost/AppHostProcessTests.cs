@@ -76,6 +76,7 @@ public sealed class AppHostProcessTests
         using var run = AppHostRun.Start(variables, "--s3:port", "many");
         await run.ExitedAsync();
 
+        run.ExitCode.ShouldBe(2);
         run.Log.StandardError.Where(line => line.Length > 0)
             .ShouldBe([
                 "Ignoring the environment variable PROFILE, because its value is not valid for --profile.",
@@ -93,6 +94,7 @@ public sealed class AppHostProcessTests
             "manifest"
         );
         await run.ExitedAsync();
+        run.ExitCode.ShouldBe(2);
         run.Log.ToString().ShouldContain("The 'gateway' profile runs locally");
     }
 

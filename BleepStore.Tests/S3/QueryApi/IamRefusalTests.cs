@@ -140,7 +140,7 @@ public sealed class IamRefusalTests(TestServerFixture fixture) : IClassFixture<T
         {
             made.Add($"of-many-{made.Count}");
             answer = await _root.IamAsync("CreateGroup", ("GroupName", made[^1]));
-        } while (answer.Status == 200);
+        } while (answer.Status == 200 && made.Count <= 300);
 
         answer.ShouldRefuse(409, "LimitExceeded");
         answer["Message"].ShouldBe("Cannot exceed quota for GroupsPerAccount: 300");

@@ -262,7 +262,11 @@ public sealed class VendorQuirkTests(SitesFixture sites) : IClassFixture<SitesFi
         );
 
         result.Reason.ShouldNotBeNull();
-        if (expected != "rejected")
+        if (expected == "rejected")
+        {
+            (await link.ListAsync()).ShouldBeEmpty();
+        }
+        else
         {
             (
                 (await link.Remote.GetObjectMetadataAsync(link.Copy, "k", Token)).ServerSideEncryptionMethod?.Value
