@@ -41,7 +41,7 @@ public static class BleepStoreBuilderExtensions
         );
         var store = builder
             .AddExecutableOrContainer(resource)
-            .WithServerEndpoint(BleepStoreResource.S3EndpointName, port, S3Port)
+            .WithServerEndpoint(BleepStoreResource.S3EndpointName, port, S3Port, "BLEEPSTORE__SERVER__PORT")
             .WithOtlpExporter()
             .WithEnvironment(resource.SetVariables)
             .WithS3Dashboard(resource.Credentials);
@@ -52,7 +52,7 @@ public static class BleepStoreBuilderExtensions
 
         // The server does not know the port of Aspire's proxy.
         store
-            .WithAdminApi()
+            .WithDefaultAdminApi()
             .WithRequestedHttps()
             .WithEnvironment("BLEEPSTORE__CONSOLE__S3_URL", resource.UriExpression);
         if (secretKey is null)
@@ -72,13 +72,6 @@ public static class BleepStoreBuilderExtensions
     )
     {
         ArgumentNullException.ThrowIfNull(builder);
-        if (builder.Resource.HasAdminApi)
-        {
-            return builder.WithEndpoint(BleepStoreResource.AdminEndpointName, endpoint =>
-                endpoint.Port = port ?? endpoint.Port
-            );
-        }
-
         return builder
             .WithServerEndpoint(BleepStoreResource.AdminEndpointName, port, AdminPort)
             .WithAdminDashboard(builder.Resource.Credentials);
@@ -149,19 +142,38 @@ public static class BleepStoreBuilderExtensions
         return builder.AddResource(resource).WithArgs(BleepStoreServerLocator.Find(builder.AppHostAssembly), "serve");
     }
 
+    // Waits until the model is complete, because the application may define the admin endpoint itself.
+    private static IResourceBuilder<BleepStoreResource> WithDefaultAdminApi(
+        this IResourceBuilder<BleepStoreResource> builder
+    )
+    {
+        builder.ApplicationBuilder.Eventing.Subscribe<BeforeStartEvent>(
+            (_, _) =>
+            {
+                if (!builder.GetEndpoint(BleepStoreResource.AdminEndpointName).Exists)
+                {
+                    builder.WithAdminApi();
+                }
+
+                return Task.CompletedTask;
+            }
+        );
+        return builder;
+    }
+
     private static IResourceBuilder<BleepStoreResource> WithServerEndpoint(
         this IResourceBuilder<BleepStoreResource> builder,
         string name,
         int? port,
-        int targetPort
+        int targetPort,
+        string? variable = null
     )
     {
         var isPublished = builder.ApplicationBuilder.ExecutionContext.IsPublishMode;
         var hostPort = isPublished ? null : port;
         int? containerPort = isPublished ? targetPort : null;
-        var portSetting = name == BleepStoreResource.S3EndpointName ? "PORT" : "ADMIN_PORT";
         return builder
-            .WithHttpEndpoint(hostPort, containerPort, name, $"BLEEPSTORE__SERVER__{portSetting}")
+            .WithHttpEndpoint(hostPort, containerPort, name, variable)
             // AWS clients automatically use path-style addressing when the host is an IP address.
             .WithEndpoint(name, endpoint => endpoint.TargetHost = "127.0.0.1");
     }
@@ -173,10 +185,11 @@ public static class BleepStoreBuilderExtensions
         variables["BLEEPSTORE__AUTH__SECRET_KEY"] = store.SecretKeyParameter;
         variables["BLEEPSTORE__SERVER__REGION"] = store.Region;
         DeclarationVariables.Add(store, context);
-        if (!store.HasAdminApi)
-        {
-            variables["BLEEPSTORE__SERVER__ADMIN_PORT"] = "off";
-        }
+
+        // Set here instead of by the endpoint, which may be added last and would then override the application's own value.
+        variables["BLEEPSTORE__SERVER__ADMIN_PORT"] = store.HasAdminApi
+            ? store.GetEndpoint(BleepStoreResource.AdminEndpointName).Property(EndpointProperty.TargetPort)
+            : "off";
 
         if (context.ExecutionContext.IsPublishMode)
         {

@@ -65,7 +65,8 @@ public static class BleepStoreReferenceExtensions
         builder.WithAnnotation(new KeyChoice(store, isCombined));
 
         var sharedName = $"{bucket.Name}-{(access == BleepStoreAccess.Write ? "write" : "read")}-key";
-        var key = source.GetOrAddKey(isCombined ? $"{builder.Resource.Name}-{store.Name}-key" : sharedName);
+        var keyName = isCombined ? $"{builder.Resource.Name}-{store.Name}-key" : sharedName;
+        var key = source.GetOrAddKey(DerivedName.Fit(keyName));
         key.Grant(bucket.BucketName, access);
         var connection = source.GetOrAddConnection(
             isCombined ? $"{builder.Resource.Name}-{bucket.Name}-key" : sharedName,
@@ -148,7 +149,7 @@ public static class BleepStoreReferenceExtensions
         }
 
         return application
-            .AddResource(new BucketKeyResource(name, bucket.Resource, key))
+            .AddResource(new BucketKeyResource(DerivedName.Fit(name), bucket.Resource, key))
             .WithInitialState(
                 new()
                 {

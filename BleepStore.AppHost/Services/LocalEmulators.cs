@@ -17,6 +17,7 @@ internal static class LocalEmulators
     {
         var s3 = builder
             .AddBleepStore(name, secretKey: builder.AddParameter($"{name}-secret-key", S3SecretKey, secret: true))
+            .WithAdminApi()
             .WithLoopbackEndpoint("s3", LoopbackPort.Allocate())
             .WithLoopbackEndpoint("admin", LoopbackPort.Allocate())
             .WithParentBasedSampling();

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Amazon.Runtime;
 using Amazon.S3;
@@ -36,7 +37,7 @@ public sealed class ConnectedGraphTests
             token
         );
         builder.Resources.Clear();
-        var store = builder.AddBleepStore("store").WithAdminApi().WithHttpsCertificate(certificate);
+        var store = builder.AddBleepStore("store").WithHttpsCertificate(certificate);
         var app = builder
             .AddExecutable("app", "dotnet", directory.Path)
             .WithExplicitStart()
@@ -69,6 +70,50 @@ public sealed class ConnectedGraphTests
         link.Fragment.ShouldBe("#sign-in?access_key=bleepstore&secret_key=store-secret-key");
         using var http = config.HttpClientFactory.CreateHttpClient(config);
         (await http.GetStringAsync(new Uri(link, "settings.json"), token)).ShouldContain(endpoint);
+    }
+
+    [Fact]
+    public async Task An_application_keeps_its_own_admin_endpoint_and_port()
+    {
+        const string variable = "BLEEPSTORE__SERVER__ADMIN_PORT";
+        var token = TestContext.Current.CancellationToken;
+        var builder = await DistributedApplicationTestingBuilder.CreateAsync<Projects.Photos_AppHost>(
+            ["--Parameters:s3-secret-key=unused", "--Parameters:photos-write-key-secret=unused"],
+            token
+        );
+        builder.Resources.Clear();
+        var secret = builder.AddParameter("secret", "a-long-enough-secret");
+        var secure = builder.AddBleepStore("secure", secretKey: secret).WithHttpsEndpoint(7001, name: "admin");
+        var annotated = builder
+            .AddBleepStore("annotated", secretKey: secret)
+            .WithAnnotation(new EndpointAnnotation(ProtocolType.Tcp, uriScheme: "http", name: "admin", port: 7002));
+        var chosen = builder.AddBleepStore("chosen", secretKey: secret).WithAdminApi(7003).WithAdminApi();
+        var disabled = builder.AddBleepStore("disabled", secretKey: secret).WithEnvironment(variable, "off");
+        await using var graph = await builder.BuildAsync(token);
+
+        var model = new DistributedApplicationModel(builder.Resources);
+        await builder.Eventing.PublishAsync(new BeforeStartEvent(graph.Services, model), token);
+
+        AdminOf(secure).ShouldBe("https://localhost:7001");
+        AdminOf(annotated).ShouldBe("http://localhost:7002");
+        AdminOf(chosen).ShouldBe("http://127.0.0.1:7003");
+        var context = new EnvironmentCallbackContext(
+            builder.ExecutionContext,
+            disabled.Resource,
+            cancellationToken: token
+        );
+        foreach (var annotation in disabled.Resource.Annotations.OfType<EnvironmentCallbackAnnotation>())
+            await annotation.Callback(context);
+
+        context.EnvironmentVariables[variable].ShouldBe("off");
+
+        static string AdminOf(IResourceBuilder<BleepStoreResource> store)
+        {
+            var admin = store
+                .Resource.Annotations.OfType<EndpointAnnotation>()
+                .Single(endpoint => endpoint.Name == "admin");
+            return $"{admin.UriScheme}://{admin.TargetHost}:{admin.Port}";
+        }
     }
 
     private static async Task<string> ReceiveRecordsAsync(HttpListener receiver, CancellationToken cancellationToken)

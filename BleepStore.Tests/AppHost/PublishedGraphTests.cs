@@ -134,6 +134,33 @@ public sealed class PublishedGraphTests
         string? Read(string resource, string name) => VariablesOf(resource).GetProperty(name).GetString();
     }
 
+    [Fact]
+    [Part(Parts.Slow)]
+    public async Task Long_resource_names_give_distinct_keys_of_at_most_64_characters()
+    {
+        var stem = new string('a', 39) + "-" + new string('b', 23);
+        string[] projects = [stem + "1", stem + "2", stem[..57]];
+        using var manifest = await PublishAsync(graph =>
+        {
+            var s3 = graph.AddBleepStore("s3");
+            var bucket = s3.AddBucket(stem);
+            foreach (var project in projects)
+                graph.AddContainer(project, "web").WithCombinedKey(s3).WithReference(bucket, BleepStoreAccess.Write);
+
+            graph.AddContainer("reader", "web").WithReference(bucket, BleepStoreAccess.Read);
+            graph.AddContainer("writer", "web").WithReference(bucket, BleepStoreAccess.Write);
+        });
+
+        var resources = manifest.RootElement.GetProperty("resources");
+        var keys = projects
+            .Concat(["reader", "writer"])
+            .Select(name => resources.GetProperty(name).GetProperty("env").GetProperty("AWS_ACCESS_KEY_ID").ToString())
+            .ToList();
+        keys.ShouldBeUnique();
+        keys.ShouldAllBe(key => key.Length <= 64);
+        keys[2].ShouldBe($"{projects[2]}-s3-key");
+    }
+
     private static async Task<JsonDocument> PublishAsync(Action<IDistributedApplicationBuilder> describe)
     {
         var file = Path.Combine(Path.GetTempPath(), Path.GetRandomFileName() + ".json");
