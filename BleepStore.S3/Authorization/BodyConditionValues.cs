@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using BleepStore.S3.Rules.Acl;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.S3.Wire.Xml;
 using ObjectTags = BleepStore.S3.Wire.Xml.Tags;
@@ -14,6 +15,9 @@ internal sealed record BodyConditionValues
     public ImmutableArray<KeyValuePair<string, string>>? Tags { get; private init; }
 
     public string? LocationConstraint { get; private init; }
+
+    /// <summary>The canned ACL that has the same effect as a PutObjectAcl body, which is recognized only for <c>private</c> (ADR 88).</summary>
+    public string? Acl { get; private init; }
 
     /// <summary>Extracts the values from an XML document with the given root element.</summary>
     public static BodyConditionValues Read(ReadOnlyMemory<byte> document, string root)
@@ -31,6 +35,10 @@ internal sealed record BodyConditionValues
                 "CreateBucketConfiguration" => new BodyConditionValues
                 {
                     LocationConstraint = XmlNode.Parse(document, root).ChildText("LocationConstraint"),
+                },
+                "AccessControlPolicy" when AclRequest.IsOwnerOnly(document) => new BodyConditionValues
+                {
+                    Acl = "private",
                 },
                 _ => Empty,
             };

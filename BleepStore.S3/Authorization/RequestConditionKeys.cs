@@ -139,6 +139,7 @@ internal sealed class RequestConditionKeys(AuthorizationRequest authorization, S
             "s3:if-match" when authorization.Requirement.IfMatch is { } eTag => eTag == "*" ? eTag : S3Xml.Quote(eTag),
             "s3:if-match" or "s3:if-none-match" => FindHeader(key[3..]),
             "s3:x-amz-content-sha256" => _request.Header(key[3..]),
+            "s3:x-amz-acl" => FindHeader(key[3..]) ?? _document.Acl,
             "s3:locationconstraint" => _document.LocationConstraint,
             "s3:object-lock-mode"
             or "s3:object-lock-legal-hold"

@@ -29,18 +29,7 @@ public sealed class BucketKeyTests
         var version = $"/app/team/a?versionId={stored.Header("x-amz-version-id")}";
         await server.SendAsync("PUT", "/app/team/a", "newer");
         string[] limit = prefix.Length == 0 ? [] : ["--prefix", prefix];
-        var (exitCode, output) = await server.RunCommandAsync([
-            "bucket",
-            "create",
-            "app",
-            "--key",
-            access,
-            "--json",
-            .. limit,
-        ]);
-        exitCode.ShouldBe(0, output);
-        var created = JsonNode.Parse(output)!;
-        var key = new TestSigner((string)created["access_key"]!, (string)created["secret_key"]!, server.Region);
+        var key = await CreateKeyAsync(server, access, limit);
 
         await ExpectAsync(true, "HEAD", "/app");
         await ExpectAsync(true, "GET", "/app?object-lock");
@@ -94,5 +83,59 @@ public sealed class BucketKeyTests
             var response = await server.SendAsync(method, target, "", key, headers);
             response.Status.ShouldBeOneOf(isAllowed ? [200, 204] : [403], $"{method} {target}");
         }
+    }
+
+    [Fact]
+    public async Task A_write_key_that_recreates_its_bucket_leaves_the_ACL_unchanged()
+    {
+        await using var server = await TestServer.StartAsync(options => options.Set("server.admin_port", "0"));
+        var key = await CreateKeyAsync(server, "write");
+        await server.SendAsync("PUT", "/app?acl", headers: ("x-amz-acl", "public-read"));
+
+        (await server.SendAsync("PUT", "/app", "", key)).Status.ShouldBe(200);
+        (await server.SendAsync("PUT", "/app", "", key, ("x-amz-acl", "private"))).Status.ShouldBe(409);
+        (await server.SendAsync("PUT", "/app", "", key, ("x-amz-acl", "authenticated-read"))).Status.ShouldBe(403);
+        (await server.SendUnsignedAsync("GET", "/app")).Status.ShouldBe(200);
+
+        (await server.SendAsync("PUT", "/app")).Status.ShouldBe(200);
+        (await server.SendUnsignedAsync("GET", "/app")).Status.ShouldBe(403);
+    }
+
+    [Theory]
+    [InlineData("private", 200)]
+    [InlineData("public-read", 403)]
+    public async Task A_write_key_can_copy_only_a_private_ACL_document(string acl, int status)
+    {
+        await using var server = await TestServer.StartAsync(options => options.Set("server.admin_port", "0"));
+        var key = await CreateKeyAsync(server, "write");
+        await server.SendAsync("PUT", "/app/a", "x", headers: ("x-amz-acl", acl));
+        await server.SendAsync("PUT", "/app/b", "x", key);
+        var before = (await server.SendAsync("GET", "/app/b?acl")).Text;
+        var document = (await server.SendAsync("GET", "/app/a?acl", "", key)).Text;
+
+        (await server.SendAsync("PUT", "/app/b?acl", document, key)).Status.ShouldBe(status);
+
+        // Documents that satisfy the policy's condition must not carry other grants along.
+        var grant = ("x-amz-grant-read", $"uri={Everyone}");
+        (await server.SendAsync("PUT", "/app/b?acl", before, key, grant)).Status.ShouldBe(400);
+        var foreign = before.Replace("<ID>", "<ID>other", StringComparison.Ordinal);
+        (await server.SendAsync("PUT", "/app/b?acl", foreign, key)).Status.ShouldBe(400);
+        (await server.SendAsync("GET", "/app/b?acl")).Text.ShouldBe(before);
+    }
+
+    private static async Task<TestSigner> CreateKeyAsync(TestServer server, string access, params string[] limit)
+    {
+        var (exitCode, output) = await server.RunCommandAsync([
+            "bucket",
+            "create",
+            "app",
+            "--key",
+            access,
+            "--json",
+            .. limit,
+        ]);
+        exitCode.ShouldBe(0, output);
+        var created = JsonNode.Parse(output)!;
+        return new TestSigner((string)created["access_key"]!, (string)created["secret_key"]!, server.Region);
     }
 }

@@ -197,7 +197,7 @@ internal sealed class CreateBucket(
 
     /// <summary>
     /// Handles CreateBucket for a bucket that the caller already owns. Replaces the bucket's ACL with the requested ACL, as AWS documents,
-    /// and leaves the other settings unchanged.
+    /// if the caller may set it. Leaves the other settings unchanged.
     /// </summary>
     private async ValueTask<S3Response> RecreateAsync(
         S3Request request,
@@ -226,7 +226,8 @@ internal sealed class CreateBucket(
             }
 
             // rclone re-creates the bucket with a private ACL before it uploads. An ACL that changes nothing needs no permission.
-            if (bucket.Acl.Grants.SequenceEqual(existing.Acl.Grants) && request.Header("x-amz-acl") == "private")
+            var isPrivate = !hasRequestedAcl || request.Header("x-amz-acl") == "private";
+            if (isPrivate && bucket.Acl.Grants.SequenceEqual(existing.Acl.Grants))
             {
                 return Created(bucket.Name);
             }
@@ -234,9 +235,23 @@ internal sealed class CreateBucket(
             // Re-creating a bucket must not bypass the PutBucketAcl permission or the bucket's ACL restrictions.
             var setAcl = AccessRequirement.OnBucket("s3:PutBucketAcl", AclPermission.WriteAcp, request.Incoming);
             if (
-                hasRequestedAcl
-                && await authorizer.RequireAsync(request, setAcl, existing, cancellationToken) is { } denial
+                isPrivate
+                && !await authorizer.IsAllowedAsync(
+                    request.Verified,
+                    request.Definition,
+                    setAcl,
+                    existing,
+                    cancellationToken
+                )
             )
+            {
+                // Clients accept both responses as proof that the bucket exists. Success would falsely confirm a requested ACL.
+                return hasRequestedAcl
+                    ? S3Errors.BucketAlreadyOwnedByYou.With("BucketName", bucket.Name)
+                    : Created(bucket.Name);
+            }
+
+            if (!isPrivate && await authorizer.RequireAsync(request, setAcl, existing, cancellationToken) is { } denial)
             {
                 return denial;
             }

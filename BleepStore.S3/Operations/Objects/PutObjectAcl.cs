@@ -28,6 +28,7 @@ internal sealed class PutObjectAcl(IMetadataStore metadata, AclReader acls, Time
                 .. ObjectHeaders.Integrity,
             ],
             RequestBody = S3Body.Xml("AccessControlPolicy"),
+            HasConditionsOnDocument = true,
             Event = EventTypes.ObjectAclUpdated,
             Notification = "s3:ObjectAcl:Put",
             Errors =

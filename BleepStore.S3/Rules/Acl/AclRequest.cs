@@ -1,6 +1,5 @@
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Requests;
-using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.S3.Wire.Xml;
 
@@ -19,8 +18,7 @@ internal static class AclRequest
         CancellationToken cancellationToken
     )
     {
-        using var body = request.OpenBody(BodyRequirements.Document(S3Limits.MaxXmlBytes));
-        var document = await body.ReadAllAsync(cancellationToken);
+        var document = await request.ReadDocumentAsync(cancellationToken);
         var fromHeaders = await acls.FromHeadersAsync(request, ownerId, bucketOwnerId, cancellationToken);
         var requested = (fromHeaders, document.Length) switch
         {
@@ -40,7 +38,7 @@ internal static class AclRequest
     private static async ValueTask<AccessControlList> ReadXmlAsync(
         AclReader acls,
         S3Request request,
-        byte[] document,
+        ReadOnlyMemory<byte> document,
         string ownerId,
         CancellationToken cancellationToken
     )
@@ -60,7 +58,9 @@ internal static class AclRequest
         }
     }
 
-    private static bool IsOwnerOnly(byte[] document)
+    /// <summary>Returns true if a document grants full control to the owner that it names, and nothing else.</summary>
+    /// <exception cref="S3Exception">The document is malformed.</exception>
+    public static bool IsOwnerOnly(ReadOnlyMemory<byte> document)
     {
         var policy = XmlNode.Parse(document, "AccessControlPolicy");
         return policy.Child("AccessControlList")?.Children is [var grant]

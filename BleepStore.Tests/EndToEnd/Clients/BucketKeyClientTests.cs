@@ -13,7 +13,7 @@ public sealed class BucketKeyClientTests
             """,
         ["s3cmd"] = """
             s3 put "$BIG" "s3://$AT/a"
-            s3 mv --acl-private "s3://$AT/a" "s3://$AT/b"
+            s3 mv "s3://$AT/a" "s3://$AT/b"
             s3 sync "s3://$AT/" ./
             s3 del --recursive "s3://$AT/"
             """,

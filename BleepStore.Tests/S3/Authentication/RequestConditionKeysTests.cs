@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using System.Text;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Signatures;
@@ -208,6 +209,32 @@ public sealed class RequestConditionKeysTests
             .ShouldBeNull();
         Join(await AskAsync(Write(), PutObject.Definition, s_put, "s3:locationconstraint", document: place))
             .ShouldBeNull();
+    }
+
+    [Theory]
+    [InlineData("owner", "FULL_CONTROL", null, "private")]
+    [InlineData("owner", "FULL_CONTROL", "public-read", "public-read")]
+    [InlineData("owner", "READ", null, null)]
+    [InlineData("other", "FULL_CONTROL", null, null)]
+    [InlineData("owner</ID><ID>other", "FULL_CONTROL", null, null)]
+    public async Task An_owner_only_ACL_document_counts_as_private(
+        string grantee,
+        string permission,
+        string? header,
+        string? expected
+    )
+    {
+        var document = Encoding.UTF8.GetBytes(
+            $"""
+            <AccessControlPolicy><Owner><ID>owner</ID></Owner><AccessControlList><Grant>
+            <Grantee xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:type="CanonicalUser"><ID>{grantee}</ID></Grantee>
+            <Permission>{permission}</Permission></Grant></AccessControlList></AccessControlPolicy>
+            """
+        );
+        var request = new TestRequest("PUT", "/b/k?acl");
+        request = header is null ? request : request.With("x-amz-acl", header);
+
+        Join(await AskAsync(request, PutObjectAcl.Definition, s_put, "s3:x-amz-acl", document)).ShouldBe(expected);
     }
 
     private static TestRequest Write() =>
