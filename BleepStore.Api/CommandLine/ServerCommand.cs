@@ -29,6 +29,9 @@ internal sealed class ServerCommand(CommandBuilder cli)
         Description = "Directory with public.crt and private.key (default: ~/.minio/certs)",
         HelpName = "DIR",
     };
+
+    // Deprecated in MinIO, where it still selects the default certificate directory.
+    private readonly Option<string?> _configDirectory = new("--config-dir", "-C") { Hidden = true };
     private readonly Option<bool> _quiet = new("--quiet") { Description = "Log only warnings and errors" };
     private readonly Option<bool> _json = new("--json") { Description = "Log in JSON format" };
     private readonly Option<bool> _anonymous = new("--anonymous")
@@ -57,9 +60,8 @@ internal sealed class ServerCommand(CommandBuilder cli)
         static int CountFlagWords(string word) =>
             word.Split('=', 2) switch
             {
-                ["--certs-dir" or "-S"] => 2,
-                ["--certs-dir" or "-S" or "--quiet" or "--json" or "--anonymous" or "--compat" or "--no-compat", ..] =>
-                    1,
+                ["--certs-dir" or "-S" or "--config-dir" or "-C", .. var value] => value is [] ? 2 : 1,
+                ["--quiet" or "--json" or "--anonymous" or "--compat" or "--no-compat", ..] => 1,
                 _ => 0,
             };
     }
@@ -75,6 +77,7 @@ internal sealed class ServerCommand(CommandBuilder cli)
                 _address,
                 _console,
                 _certificates,
+                _configDirectory,
                 _quiet,
                 _json,
                 _anonymous,
@@ -131,7 +134,15 @@ internal sealed class ServerCommand(CommandBuilder cli)
 
         if (parsed.GetValue(_certificates) is { } certificates)
         {
-            AddCertificate(flags, certificates);
+            AddCertificate(flags, certificates, _certificates.Name);
+        }
+        else if (
+            parsed.GetValue(_configDirectory) is { } configDirectory
+            && File.Exists(Path.Join(configDirectory, "certs", MinioSettings.CertificateFile))
+        )
+        {
+            // Most deployments pass this flag for other reasons, so it never turns off TLS that is configured elsewhere.
+            AddCertificate(flags, Path.Join(configDirectory, "certs"), _configDirectory.Name);
         }
 
         var switches = new[]
@@ -159,18 +170,15 @@ internal sealed class ServerCommand(CommandBuilder cli)
 
     // As in MinIO, the server uses plain HTTP if the directory has no certificate. In that case, set the TLS paths to empty strings, so
     // that the server does not fall back to a certificate in ~/.minio/certs.
-    private void AddCertificate(Dictionary<string, SourcedValue> flags, string directory)
+    private void AddCertificate(Dictionary<string, SourcedValue> flags, string directory, string origin)
     {
         var exists = File.Exists(Path.Join(directory, MinioSettings.CertificateFile));
-        flags["server:tls:cert"] = new(
-            exists ? Path.Join(directory, MinioSettings.CertificateFile) : "",
-            _certificates.Name
-        );
-        flags["server:tls:key"] = new(exists ? Path.Join(directory, MinioSettings.KeyFile) : "", _certificates.Name);
+        flags["server:tls:cert"] = new(exists ? Path.Join(directory, MinioSettings.CertificateFile) : "", origin);
+        flags["server:tls:key"] = new(exists ? Path.Join(directory, MinioSettings.KeyFile) : "", origin);
         if (!exists)
         {
             cli.Errors.WriteLine(
-                $"bleepstore: warning: {directory} (--certs-dir) has no readable {MinioSettings.CertificateFile}, so TLS is off."
+                $"bleepstore: warning: {directory} ({origin}) has no readable {MinioSettings.CertificateFile}, so TLS is off."
             );
         }
     }

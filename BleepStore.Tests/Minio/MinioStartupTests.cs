@@ -53,6 +53,8 @@ public sealed class MinioStartupTests : IDisposable
     [InlineData("--compat server --quiet /data", "server --compat --quiet /data")]
     [InlineData("minio --json -S server server /data", "server --json -S server /data")]
     [InlineData("--certs-dir=/certs --no-compat server /data", "server --certs-dir=/certs --no-compat /data")]
+    [InlineData("-C /etc/minio server /data", "server -C /etc/minio /data")]
+    [InlineData("--config-dir=/etc/minio server /data", "server --config-dir=/etc/minio /data")]
     public void MinIOs_global_flags_can_precede_the_command(string line, string expected)
     {
         var words = ServerCommand.Normalize(line.Split(' '));
@@ -217,8 +219,11 @@ public sealed class MinioStartupTests : IDisposable
         var certificates = Directory.CreateDirectory(_directory.Join(".minio", "certs")).FullName;
         File.WriteAllText(Path.Join(certificates, "public.crt"), "");
         Load("-S", certificates).Server.TlsKey.ShouldBe(Path.Join(certificates, "private.key"));
+        Load("--config-dir", _directory.Join(".minio")).Server.TlsKey.ShouldBe(Path.Join(certificates, "private.key"));
+        Load("-C", _directory.Join(".minio"), "-S", _directory.Path).Server.IsTls.ShouldBeFalse();
         _variables["HOME"] = _directory.Path;
         Load().Server.IsTls.ShouldBeTrue();
+        Load("-C", _directory.Path).Server.IsTls.ShouldBeTrue();
         Load("--certs-dir", _directory.Path).Server.IsTls.ShouldBeFalse();
     }
 
