@@ -278,6 +278,13 @@ internal sealed class IdentityRoutes(
             cancellationToken
         );
         request.Audit.Details.Add(("NewAccessKey", status == IdentityStatus.Done ? credential.AccessKey : null));
+        if (status == IdentityStatus.LimitExceeded)
+        {
+            return AdminResponse.Conflict(
+                $"The user {user.Name} has reached the limit of {IamLimits.MaxAccessKeys} access keys, including disabled ones. Delete one first."
+            );
+        }
+
         return status == IdentityStatus.Done
             ? AdminResponse.Created(new NewKey(user.Name, credential.AccessKey, secret, credential.CreatedAt))
             : AdminIdentity.ToError(status, IdentityKind.User, user.Name);

@@ -66,6 +66,21 @@ public sealed class AdminIdentityTests
     }
 
     [Fact]
+    public async Task A_third_key_is_rejected_with_the_limit_and_the_remedy()
+    {
+        await using var server = await StartAsync();
+        using var admin = AdminClient(server);
+        await admin.PostAsJsonAsync("/admin/users", new { name = "eve" }, Token);
+        await admin.PostAsync("/admin/users/eve/keys", content: null, Token);
+        await admin.PostAsync("/admin/users/eve/keys", content: null, Token);
+
+        using var third = await admin.PostAsync("/admin/users/eve/keys", content: null, Token);
+
+        third.StatusCode.ShouldBe(HttpStatusCode.Conflict);
+        (await third.Content.ReadAsStringAsync(Token)).ShouldContain("2 access keys, including disabled ones. Delete");
+    }
+
+    [Fact]
     public async Task Group_policies_apply_to_members_until_they_leave()
     {
         await using var server = await StartAsync();
