@@ -24,6 +24,7 @@ internal static class FindingCauses
         new([QuorumLost, MetadataNotWritable, ClockSkewed, RedundancyUnverified], [MetadataUnavailable]),
         new([DiskOffline, DiskUnusable], [NodeUnreachable]),
         new([StorageUnavailable], [DiskOffline, DiskReadOnly, DiskUnusable]),
+        new([MetadataUnavailable, MetadataNotWritable], [DiskReadOnly], CauseSubject: StatusSubjects.SharedDisk),
         new([NodeNotReady, StatusIncomplete, StatusUncertain, JobFailing, HealthCheckFailed], Outages),
         new([StatusIncomplete, StatusUncertain, JobFailing, HealthCheckFailed, RestartUncertain], [ProgramReplaced]),
         new([RedundancyReduced, RedundancyUnverified, BlobsUnreadable, CodeUnavailable], LostDisks, IsAnywhere: true),
@@ -45,6 +46,7 @@ internal static class FindingCauses
         new([RestartWouldFail], [KeyServiceFailing], RestartStep.RootKey.Name),
         new([RestartWouldFail], [KeyServiceFailing], RestartStep.KmsKeys.Name),
         new([RequestsFailing], FullDisks, StatusSubjects.Space, IsAnywhere: true),
+        new([RequestsFailing], [TierUnavailable], StatusSubjects.Space, CauseSubject: StatusSubjects.Space),
         new([RequestsFailing], [MetadataNotWritable], StatusSubjects.Metadata),
         new(
             [RequestsFailing],

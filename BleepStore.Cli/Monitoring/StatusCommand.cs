@@ -25,7 +25,7 @@ internal sealed class StatusCommand(CommandBuilder cli)
     private readonly Option<bool> _json = new("--json") { Description = "Print the result as JSON" };
     private readonly Option<bool> _verbose = new("--verbose")
     {
-        Description = "Show every section in a terminal too, and describe the effects of each problem",
+        Description = "Show every section and each finding in full, as a pipe does",
     };
     private readonly Option<bool> _jobs = new("--jobs")
     {

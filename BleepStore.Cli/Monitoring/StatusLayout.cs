@@ -30,6 +30,13 @@ internal static class StatusLayout
         yield return line;
     }
 
+    /// <summary>Wraps the text, and replaces the lines beyond a limit with an ellipsis.</summary>
+    public static string[] Shorten(string text, int maxLines)
+    {
+        var lines = Wrap(text).ToArray();
+        return lines.Length <= maxLines ? lines : [.. lines.Take(maxLines - 1), lines[maxLines - 1] + " ..."];
+    }
+
     public static string Age(long seconds) =>
         seconds switch
         {

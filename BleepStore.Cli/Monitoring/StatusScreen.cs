@@ -73,7 +73,7 @@ internal static class StatusScreen
         string[] lines =
         [
             .. Label("Health", [DescribeHealth(view.Health, findings)]),
-            .. Label("Findings", FindingLines.Format(view, isVerbose: true)),
+            .. Label("Findings", new FindingLines(view).ListEach()),
             .. sections.SelectMany(section =>
                 Label(section.Label, section.Paragraphs.OfType<string>().SelectMany(Wrap))
             ),

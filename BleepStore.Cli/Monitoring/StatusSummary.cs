@@ -9,26 +9,34 @@ namespace BleepStore.Cli.Monitoring;
 /// <summary>Formats the short output of <c>bleepstore status</c>, which a terminal gets.</summary>
 internal static class StatusSummary
 {
+    private const int MaxHealthyLines = 8;
+
     public static string Format(OverviewView view, DateTimeOffset now)
     {
         var about = view.Server;
-        var verdict = view.Health == OverviewView.Healthy ? "Healthy" : view.Health.ToUpperInvariant();
+        var isHealthy = view.Health == OverviewView.Healthy;
+        var verdict = isHealthy ? "Healthy" : view.Health.ToUpperInvariant();
         var address = about.S3Url is { } url ? $" at {url}" : "";
         var mode = about.ReadOnly ? ", read-only" : "";
         var schedule = about.ScrubNote is null ? "" : "; scheduled scrubs are off (see --verbose)";
         string[] restart = view.Restart is { IsSafe: false } ? ["Not safe now"] : [];
-        string[] lines =
+        var server = $"BleepStore {about.Version}{address}{mode}, up {Age(about.UptimeSeconds)}";
+        string[] details =
         [
-            .. Label(
-                TerminalText.Escape(verdict),
-                Wrap($"BleepStore {about.Version}{address}{mode}, up {Age(about.UptimeSeconds)}")
-            ),
-            .. Label("Findings", FindingLines.Format(view, isVerbose: false)),
             .. Label("Restart", restart),
             .. Label("Space", [DescribeSpace(view)]),
             .. Label("Redundancy", Wrap(DescribeRedundancy(view))),
             .. Label("Last backup", [Since(about.LastBackup)]),
             .. Label("Last scrub", [Since(about.LastScrub) + schedule]),
+        ];
+        var findings = isHealthy
+            ? Label("Warnings", new FindingLines(view).ListWarnings(MaxHealthyLines - 1 - details.Length))
+            : Label("Findings", new FindingLines(view).ListProblems());
+        string[] lines =
+        [
+            .. Label(TerminalText.Escape(verdict), [TerminalText.Escape(server)]),
+            .. findings,
+            .. details,
         ];
         return string.Join(Environment.NewLine, lines);
 

@@ -25,6 +25,10 @@ public sealed class FindingCauseTests
     [InlineData("restart_would_fail:a:configuration tier_unavailable:a", "restart_would_fail tier_unavailable")]
     [InlineData("metadata_disk_full:a storage_full", "metadata_disk_full storage_full")]
     [InlineData("metadata_disk_full:a disk_low:a:shared_disk", "metadata_disk_full")]
+    [InlineData("storage_unavailable:a metadata_unavailable:a disk_read_only::shared_disk", "disk_read_only")]
+    [InlineData("metadata_unavailable:a disk_read_only", "metadata_unavailable disk_read_only")]
+    [InlineData("requests_failing:a:space tier_unavailable:a:space", "tier_unavailable")]
+    [InlineData("requests_failing:a:space tier_unavailable:a", "requests_failing tier_unavailable")]
     public void Only_the_causes_stay_unfolded(string findings, string causes)
     {
         var folded = Fold(findings.Split(' '), lacksMajority: false);
@@ -65,11 +69,50 @@ public sealed class FindingCauseTests
             Servers = [.. view.Servers!, new KnownServer("b", Version: null, KnownServer.Unknown)],
         };
 
-        var lines = FindingLines.Format(view, isVerbose: false);
+        var lines = new FindingLines(view).ListProblems();
 
         lines.Where(line => !line.StartsWith(' ')).ShouldBe(["CRITICAL node_unreachable on b, c"]);
         lines.Single(line => line.Contains("Next:", StringComparison.Ordinal)).ShouldContain("Start");
-        FindingLines.Format(view, isVerbose: true).ShouldContain("  Effect disk_offline on c: disk_offline:c");
+    }
+
+    [Fact]
+    public async Task A_pipe_gets_each_finding_with_its_own_severity_and_action()
+    {
+        await using var server = await TestServer.StartAsync();
+        var view = await server.ReadOverviewAsync() with
+        {
+            Findings = Fold([.. TwoStoppedNodes.Split(' '), "backup_failed:a"], lacksMajority: true),
+        };
+
+        var lines = new FindingLines(view).ListEach();
+
+        lines[0].ShouldBe("ERROR node_unreachable");
+        string.Join('|', lines)
+            .ShouldContain($"|CRITICAL quorum_lost|  quorum_lost|  Next: {StatusKinds.QuorumLost.Action.Text}|");
+        lines.ShouldContain("ERROR backup_failed");
+        lines[^1].ShouldStartWith("... and 2 more");
+    }
+
+    [Fact]
+    public async Task A_healthy_store_takes_eight_lines_with_any_number_of_warnings()
+    {
+        await using var server = await TestServer.StartAsync();
+        var view = await server.ReadOverviewAsync();
+        var text = string.Join(' ', Enumerable.Repeat("word", 100));
+        var warnings = StatusKinds
+            .All.Select(kind => kind.Create(text, "a", "b"))
+            .Where(found => !found.IsProblem)
+            .ToArray();
+        for (var count = 1; count <= warnings.Length; count++)
+        {
+            view = view with { Findings = warnings[..count] };
+
+            var screen = StatusSummary.Format(view, DateTimeOffset.UnixEpoch);
+
+            screen.Split('\n').Length.ShouldBe(8, screen);
+            screen.ShouldContain($"{warnings[0].Code}: word");
+            screen.ShouldContain(count > 2 ? $"and {count - 2} more warning" : "what to do.");
+        }
     }
 
     private static StatusFinding[] Fold(IEnumerable<string> findings, bool lacksMajority) =>
