@@ -50,6 +50,7 @@ internal static class StatusSubjects
 {
     public const string Metadata = "metadata";
     public const string Storage = "storage";
+    public const string Tier = "tier";
     public const string Space = "space";
     public const string ObjectData = "object_data";
 

@@ -32,7 +32,7 @@ internal sealed class DiskGauges : IGaugeSet
         );
         _meter.CreateObservableCounter(
             "bleepstore_disk_errors_total",
-            () => _pool.Status.Disks.SelectMany(MeasureErrors),
+            () => _pool.Status.Disks.SelectMany(disk => MeasureErrors(disk.Status.Errors, LabelsOf(disk))),
             description: "Read, write and checksum errors of the disk since its node started."
         );
         AddPerDisk("bleepstore_disk_capacity_bytes", "Size of the disk's file system.", status =>
@@ -88,17 +88,17 @@ internal sealed class DiskGauges : IGaugeSet
         }
     }
 
+    public static Measurement<long>[] MeasureErrors(DiskErrorCounts errors, KeyValuePair<string, object?>[] labels) =>
+        [
+            new(errors.Read, [.. labels, new("type", "read")]),
+            new(errors.Write, [.. labels, new("type", "write")]),
+            new(errors.Checksum, [.. labels, new("type", "checksum")]),
+        ];
+
     private static KeyValuePair<string, object?>[] LabelsOf(DiskReport disk) =>
         [
             new("disk", disk.Id.ToString()),
             new("location", disk.Status.Node.Length == 0 ? disk.Status.Path : $"{disk.Status.Node}:{disk.Status.Path}"),
-        ];
-
-    private static Measurement<long>[] MeasureErrors(DiskReport disk) =>
-        [
-            new(disk.Status.Errors.Read, [.. LabelsOf(disk), new("type", "read")]),
-            new(disk.Status.Errors.Write, [.. LabelsOf(disk), new("type", "write")]),
-            new(disk.Status.Errors.Checksum, [.. LabelsOf(disk), new("type", "checksum")]),
         ];
 
     private void AddPerDisk(string name, string description, Func<DiskStatus, long?> read) =>

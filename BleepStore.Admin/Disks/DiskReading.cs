@@ -35,28 +35,41 @@ internal sealed record DiskReading(
     /// <inheritdoc cref="DiskHealth.HasBeenFull"/>
     public bool HasBeenFull { get; init; }
 
+    /// <inheritdoc cref="DiskErrorCounter.DriveCounts"/>
+    public DiskErrorCounts DriveErrors { get; init; }
+
+    /// <summary>True for the directory of a tier, which keeps no reserve, and so accepts writes until its own check fails.</summary>
+    public bool IsTier { get; init; }
+
     // Some file systems invent their counts, so only a rejected write confirms them.
     private bool LacksInodes => Inodes?.Free < MinFreeInodes && (IsInPool ? Status.IsFull : HasBeenFull);
 
     private string Space =>
-        $"{ByteSizes.Describe(Status.AvailableBytes)} of {ByteSizes.Describe(Status.TotalBytes)} is available above storage.min_free";
+        $"{ByteSizes.Describe(Status.AvailableBytes)} of {ByteSizes.Describe(Status.TotalBytes)} is available"
+        + (IsTier ? "" : " above storage.min_free");
 
     private string? Subject => HoldsMetadata ? StatusSubjects.SharedDisk : null;
 
-    /// <summary>Measures the only disk of a store. Returns null if it is gone, which the health check reports. Blocks the calling thread.</summary>
-    public static DiskReading? MeasureSingle(string directory, DiskHealth? health, BleepStoreOptions options)
+    /// <summary>Measures a disk outside a pool. Returns null if it is gone, which the health check reports. Blocks the calling thread.</summary>
+    public static DiskReading? MeasureSingle(string directory, SingleDisk? disk, bool isTier, BleepStoreOptions options)
     {
         try
         {
             var total = Volume.GetTotalBytes(directory);
-            var reserve = DiskSpaceBudget.ReserveOf(total, options.Storage.MinFree);
+            var reserve = isTier ? 0 : DiskSpaceBudget.ReserveOf(total, options.Storage.MinFree);
             var status = new DiskStatus(Node: "", directory)
             {
                 TotalBytes = total,
                 AvailableBytes = Math.Max(0, Volume.GetFreeBytes(directory) - reserve),
-                Errors = health?.Errors.Counts ?? default,
+                Errors = disk?.Health.Errors.Counts ?? default,
+                WriteProblem = disk?.WriteProblem,
             };
-            return Measure(status, isInPool: false, options) with { HasBeenFull = health?.HasBeenFull == true };
+            return Measure(status, isInPool: false, options) with
+            {
+                HasBeenFull = disk?.Health.HasBeenFull == true,
+                DriveErrors = disk?.Health.Errors.DriveCounts ?? default,
+                IsTier = isTier,
+            };
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -78,6 +91,14 @@ internal sealed record DiskReading(
             && LinuxCalls.Identify(status.Path)?.Device == device;
         return new DiskReading(status, LinuxCalls.CountInodes(status.Path), isInPool, holdsMetadata);
     }
+
+    public StatusFinding? FindReadOnly() =>
+        Status.WriteProblem is { } cause
+            ? StatusKinds.DiskReadOnly.Create($"The disk of {Status.Path} is read-only: {cause}") with
+            {
+                Subject = Subject,
+            }
+            : null;
 
     /// <summary>Describes a disk that rejects uploads, unless the pool already does.</summary>
     public StatusFinding? FindFull()
@@ -102,7 +123,7 @@ internal sealed record DiskReading(
 
     public StatusFinding? FindLow(LowSpaceLimit limit)
     {
-        if (LacksInodes || Status.IsFull || !Status.IsWritable)
+        if (LacksInodes || (Status.IsFull && !IsTier) || !Status.IsWritable)
         {
             return null;
         }
@@ -127,7 +148,7 @@ internal sealed record DiskReading(
 
     public StatusFinding? FindErrors()
     {
-        var (read, write, checksum) = Status.Errors;
+        var (read, write, checksum) = DriveErrors;
         if (read + write + checksum < RepeatedErrors)
         {
             return null;

@@ -1,5 +1,4 @@
 using BleepStore.Admin.Observability.Health;
-using BleepStore.Admin.Observability.Metrics;
 using BleepStore.Cluster.Monitoring;
 using BleepStore.Common;
 using BleepStore.Configuration;
@@ -8,12 +7,10 @@ using BleepStore.Configuration.Values;
 using BleepStore.Maintenance.Snapshots;
 using BleepStore.Metadata;
 using BleepStore.Provisioning.Store;
-using BleepStore.S3.Content.Writing;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Layout;
 using BleepStore.Storage.Pool.Repair;
 using BleepStore.Storage.Pool.Status;
-using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Admin.Disks;
 
@@ -48,19 +45,9 @@ internal sealed class DiskReporter(
             : [];
         if (store.Pool is not { } pool)
         {
-            var only = await DescribeStorageAsync(cancellationToken);
-            if (only.Online && FindFullStorage(only) is { } full)
-            {
-                only = only with { Full = true };
-                findings.Add(full);
-            }
-
-            string[] problems = [.. findings.Select(finding => finding.Message).Append(only.Problem).OfType<string>()];
-            if (only.Problem is { } cause)
-            {
-                findings.Add(StatusKinds.StorageUnavailable.Create(CheckFindings.DescribeFailure("storage", cause)));
-            }
-
+            var (only, own) = await UnpooledStorage.DescribeAsync(store, options, cancellationToken);
+            var messages = findings.Concat(only.Full ? own : []).Select(finding => finding.Message);
+            string[] problems = [.. messages.Append(only.Problem).OfType<string>()];
             return new DisksView(
                 Code: null,
                 [only],
@@ -70,7 +57,7 @@ internal sealed class DiskReporter(
                 problems
             )
             {
-                Findings = [.. findings],
+                Findings = [.. findings, .. own],
             };
         }
 
@@ -341,53 +328,5 @@ internal sealed class DiskReporter(
         {
             return CheckFindings.DescribeFailure("metadata", e.Message);
         }
-    }
-
-    // The health checks ignore full storage, because reads still work.
-    private StatusFinding? FindFullStorage(DiskView only)
-    {
-        if (DiskWatch.Measure(store, options) is [var disk])
-        {
-            return disk.FindFull();
-        }
-
-        return only.AvailableBytes == 0
-            ? StatusKinds.StorageFull.Create("The object storage is full, so uploads fail.")
-            : null;
-    }
-
-    private async ValueTask<DiskView> DescribeStorageAsync(CancellationToken cancellationToken)
-    {
-        string? problem = null;
-        try
-        {
-            await store.Storage.CheckHealthAsync(cancellationToken);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            problem = e.Message;
-        }
-
-        var free = problem is null ? StorageGauges.FindFreeBytes(store.Storage) : null;
-        var total =
-            problem is null && options.Storage.Directory is { } directory
-                ? DiskSpace.Measure(directory, free).Total
-                : null;
-        return new DiskView(
-            Id: null,
-            Node: null,
-            Zone: null,
-            options.Storage.Location,
-            Device: null,
-            NameOf(DiskState.Active),
-            problem is null,
-            problem,
-            total,
-            free,
-            SafeToRemove: false
-        )
-        {
-            AnsweredAt = (store.Storage.Primary() as SingleDisk)?.Health.AnsweredAt,
-        };
     }
 }

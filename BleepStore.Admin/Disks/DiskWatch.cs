@@ -9,7 +9,7 @@ using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Admin.Disks;
 
-/// <summary>Warns about this server's disks before they are full or fail, and gives a single disk the space metrics of a pool.</summary>
+/// <summary>Warns about this server's disks before they are full or fail, and gives a single disk the metrics of a pool.</summary>
 internal sealed partial class DiskWatch : IFindingSource, IGaugeSet
 {
     private readonly GaugeCache<DiskReading[]> _readings;
@@ -41,6 +41,19 @@ internal sealed partial class DiskWatch : IFindingSource, IGaugeSet
             () => Read(status => status.AvailableBytes),
             description: "Free space on the disk, excluding storage.min_free."
         );
+        instruments?.Meter.CreateObservableGauge(
+            "bleepstore_disk_read_only",
+            () => Read(status => status.IsWritable ? 0 : 1),
+            description: "1 if the disk serves reads but rejects writes."
+        );
+        instruments?.Meter.CreateObservableCounter(
+            "bleepstore_disk_errors_total",
+            () =>
+                (_readings.Find() ?? []).SelectMany(disk =>
+                    DiskGauges.MeasureErrors(disk.Status.Errors, LabelsOf(disk))
+                ),
+            description: "Read, write and checksum errors of the disk since its node started."
+        );
     }
 
     /// <summary>Measures the disks that receive new objects. Does not wake them, but blocks the calling thread.</summary>
@@ -52,16 +65,22 @@ internal sealed partial class DiskWatch : IFindingSource, IGaugeSet
             [
                 .. (store.Disks?.Disks ?? [])
                     .Where(disk => pool.Context.Layout.FindActive(disk.Id) is not null)
-                    .Select(disk => disk.Status)
-                    .Where(status => status.IsOnline)
-                    .Select(status => DiskReading.Measure(status, isInPool: true, options)),
+                    .OfType<LocalDisk>()
+                    .Select(disk => (disk.Status, disk.Errors.DriveCounts))
+                    .Where(disk => disk.Status.IsOnline)
+                    .Select(disk =>
+                        DiskReading.Measure(disk.Status, isInPool: true, options) with
+                        {
+                            DriveErrors = disk.DriveCounts,
+                        }
+                    ),
             ];
         }
 
-        var health = (store.Storage.Primary() as SingleDisk)?.Health;
+        var single = store.Storage.Primary() as SingleDisk;
         return
             options.Storage.Directory is { } directory
-            && DiskReading.MeasureSingle(directory, health, options) is { } only
+            && DiskReading.MeasureSingle(directory, single, isTier: false, options) is { } only
             ? [only]
             : [];
     }
@@ -82,11 +101,10 @@ internal sealed partial class DiskWatch : IFindingSource, IGaugeSet
             .OfType<StatusFinding>();
     }
 
+    private static KeyValuePair<string, object?>[] LabelsOf(DiskReading disk) => [new("location", disk.Status.Path)];
+
     private IEnumerable<Measurement<long>> Read(Func<DiskStatus, long> select) =>
-        (_readings.Find() ?? []).Select(disk => new Measurement<long>(
-            select(disk.Status),
-            new KeyValuePair<string, object?>("location", disk.Status.Path)
-        ));
+        (_readings.Find() ?? []).Select(disk => new Measurement<long>(select(disk.Status), LabelsOf(disk)));
 
     [LoggerMessage(9860, LogLevel.Debug, "Failed to measure the disks")]
     private static partial void LogUnmeasured(ILogger logger, Exception exception);

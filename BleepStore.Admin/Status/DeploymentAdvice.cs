@@ -58,11 +58,21 @@ internal sealed class DeploymentAdvice
                 "docs/operate/move.md"
             );
             Use(action, StatusKinds.DiskErrors);
+            var makeWritable = Read(
+                "Make it writable for the server's user. If the kernel log shows errors, stop the server and repair the file system.",
+                "docs/reference/health-checks.md"
+            );
+            Use(makeWritable, StatusKinds.DiskReadOnly);
         }
     }
 
     public StatusFinding Fit(StatusFinding finding) =>
-        _actions.TryGetValue(finding.Code, out var action) ? finding with { Action = action } : finding;
+        finding.Subject != StatusSubjects.Tier && _actions.TryGetValue(finding.Code, out var action)
+            ? finding with
+            {
+                Action = action,
+            }
+            : finding;
 
     private void Reword(StatusKind kind, string advice) => Use(Read(advice, kind.Action.Page!), kind);
 

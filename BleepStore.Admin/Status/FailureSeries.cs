@@ -56,6 +56,9 @@ internal sealed class FailureSeries(FailedRequest first, TimeProvider time)
         _gaps[Count % _gaps.Length] = (_successes, Pause);
         _successes = 0;
         _isCured = false;
+
+        // The end of the earlier cause says nothing about a failure of another kind.
+        _wasExplained &= request.Subject == Last.Subject;
         Last = request;
         FailedAt = time.GetTimestamp();
         Count++;

@@ -26,6 +26,7 @@ internal static class StatusRegistration
         services.AddSingleton<IGaugeSet>(provider => provider.GetRequiredService<DiskWatch>());
         services.AddSingleton<IFindingSource>(provider => provider.GetRequiredService<DiskWatch>());
         services.AddSingleton<IFindingSource>(provider => provider.GetRequiredService<RequestFailures>());
+        services.AddSingleton<IFindingSource, TierDiskWatch>();
         services.AddSingleton<IFindingSource, ScrubCoverage>();
         if (store is not { Cluster: null, Metadata.IsShared: true })
         {

@@ -16,6 +16,12 @@ internal sealed partial class TierMonitor(
     ILogger<TierMonitor> logger
 ) : BackgroundService, IHealthCondition
 {
+    /// <summary>The action for a tier that is full, or nearly so.</summary>
+    public static readonly StatusAction FreeSpace = StatusAction.Read(
+        "Give the tier more space, or delete or recall some of its objects.",
+        "docs/operate/tiering.md#bring-it-back"
+    );
+
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(5);
 
@@ -30,7 +36,14 @@ internal sealed partial class TierMonitor(
         {
             if (tier is { Problem: { } problem, IsHeldBack: false })
             {
-                yield return StatusKinds.TierUnavailable.Create($"Tier {tier.Name} is unavailable: {problem}");
+                var finding = StatusKinds.TierUnavailable.Create($"Tier {tier.Name} is unavailable: {problem}");
+                yield return tier.IsFull
+                    ? finding with
+                    {
+                        Subject = StatusSubjects.Space,
+                        Action = FreeSpace,
+                    }
+                    : finding;
             }
 
             if (!tier.Archived.IsEmpty)

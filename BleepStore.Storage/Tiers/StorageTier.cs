@@ -43,6 +43,9 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
     /// <summary>True if the latest check found the tier at its location, owned or not. A failed read then concerns only that blob.</summary>
     public bool IsReadable => _checks.Verdict is { IsOwned: true } or { IsForeign: true };
 
+    /// <inheritdoc cref="TierVerdict.IsFull"/>
+    public bool IsFull => _checks.Verdict.IsFull;
+
     /// <inheritdoc cref="TierVerdict.IsHeldBack"/>
     public bool IsHeldBack => _checks.Verdict.IsHeldBack;
 

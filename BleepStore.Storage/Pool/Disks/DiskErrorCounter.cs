@@ -17,13 +17,27 @@ internal sealed class DiskErrorCounter
     private long _read;
     private long _write;
     private long _checksum;
+    private long _driveRead;
+    private long _driveWrite;
 
     public DiskErrorCounts Counts =>
         new(Volatile.Read(ref _read), Volatile.Read(ref _write), Volatile.Read(ref _checksum));
 
-    public void AddRead() => Interlocked.Increment(ref _read);
+    /// <summary>The errors that suggest a failing drive. Those of a wrong mount or wrong permissions do not.</summary>
+    public DiskErrorCounts DriveCounts =>
+        new(Volatile.Read(ref _driveRead), Volatile.Read(ref _driveWrite), Volatile.Read(ref _checksum));
 
-    public void AddWrite() => Interlocked.Increment(ref _write);
+    public void AddRead(bool isFromDrive)
+    {
+        Interlocked.Increment(ref _read);
+        Interlocked.Add(ref _driveRead, isFromDrive ? 1 : 0);
+    }
+
+    public void AddWrite(bool isFromDrive)
+    {
+        Interlocked.Increment(ref _write);
+        Interlocked.Add(ref _driveWrite, isFromDrive ? 1 : 0);
+    }
 
     /// <summary>Counts a damaged shard, unless it has been counted since it was written.</summary>
     public void AddChecksum(BlobId shard)

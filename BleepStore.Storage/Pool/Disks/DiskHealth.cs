@@ -189,7 +189,7 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
     {
         if (IsDiskError(exception) && exception is not DirectoryNotFoundException)
         {
-            errors.AddRead();
+            errors.AddRead(IsFromDrive(exception));
             Volatile.Write(ref _hasUntestedError, true);
         }
     }
@@ -208,7 +208,7 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
 
         if (!IsProbed && IsDiskError(exception) && !IsMissingDirectory(exception))
         {
-            errors.AddWrite();
+            errors.AddWrite(IsFromDrive(exception));
         }
 
         if (!IsProbed || _writeProblem is not null || !IsDiskError(exception))
@@ -223,7 +223,7 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
             return;
         }
 
-        errors.AddWrite();
+        errors.AddWrite(IsFromDrive(exception));
         if (exception is UnauthorizedAccessException)
         {
             // The next probe finds out whether the whole disk is read-only. The disk keeps serving reads either way.
@@ -268,6 +268,10 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
 
     private static bool IsMissingDirectory(Exception exception) =>
         exception is DirectoryNotFoundException or IOException { HResult: NotFound };
+
+    private static bool IsFromDrive(Exception exception) =>
+        exception is not (UnauthorizedAccessException or FileNotFoundException or DriveNotFoundException)
+        && exception.HResult is not (NotFound or LinuxCalls.ReadOnlyFileSystem);
 
     private static bool IsDiskError(Exception exception) =>
         exception

@@ -21,18 +21,24 @@ internal sealed class SingleDisk(LocalObjectStorage storage, StorageRoot root, D
     private readonly SyncThreads _thread = new(maximum: 1);
     private Task _probe = Task.CompletedTask;
     private volatile string? _absence;
-    private volatile string? _testError;
+    private volatile Exception? _testError;
+    private volatile bool _servesReads;
 
     public DiskHealth Health => health;
 
     /// <summary>True if the disk is in place and <see cref="DiskHealth.IsIdle"/>.</summary>
     public bool IsIdle => health.IsIdle && root.Presence.IsMounted;
 
+    /// <summary>Why the disk rejects writes although it serves reads, as of the last health check. Null in any other state.</summary>
+    public string? WriteProblem => _servesReads && _absence is null && !IsHung ? _testError?.Message : null;
+
     public string Name => storage.Name;
 
     public bool IsDurable => storage.IsDurable;
 
     public long? FreeBytes => storage.FreeBytes;
+
+    private bool IsHung => health.Silence >= DiskHealth.StallSeconds;
 
     public async ValueTask<StoredBlob> WriteAsync(
         BlobAddress address,
@@ -46,7 +52,7 @@ internal sealed class SingleDisk(LocalObjectStorage storage, StorageRoot root, D
         {
             return await ConfirmAsync(await storage.WriteAsync(address, content, length, cancellationToken));
         }
-        catch (IOException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             await root.Calls.RunAsync(RequirePresent);
             throw;
@@ -111,7 +117,7 @@ internal sealed class SingleDisk(LocalObjectStorage storage, StorageRoot root, D
     /// <remarks>Touches the disk only after an error. While a probe is slow, the result of the previous one stands.</remarks>
     public async ValueTask CheckHealthAsync(CancellationToken cancellationToken)
     {
-        if (health.Silence >= DiskHealth.StallSeconds)
+        if (IsHung)
         {
             throw new IOException($"{root.Path} has not responded for {DiskHealth.StallSeconds} seconds.");
         }
@@ -120,7 +126,7 @@ internal sealed class SingleDisk(LocalObjectStorage storage, StorageRoot root, D
             .WaitAsync(ProbeWait, time, cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellationToken.ThrowIfCancellationRequested();
-        if ((_absence ?? _testError) is { } problem)
+        if ((_absence ?? _testError?.Message) is { } problem)
         {
             throw new IOException(problem);
         }
@@ -191,14 +197,28 @@ internal sealed class SingleDisk(LocalObjectStorage storage, StorageRoot root, D
             if (needsTest)
             {
                 // A test that fails is itself an untested error, so the next probe repeats it.
-                await storage.CheckHealthAsync(CancellationToken.None);
+                await TestWriteAsync();
             }
 
             _testError = null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ObjectDisposedException)
         {
-            _testError = e.Message;
+            // Each test names another file, and a changing message would look like several problems.
+            _testError = _testError?.HResult == e.HResult ? _testError : e;
+        }
+    }
+
+    private async Task TestWriteAsync()
+    {
+        try
+        {
+            await storage.CheckHealthAsync(CancellationToken.None);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            await _thread.RunAsync(device => _servesReads = device.IsReadable(), storage.Device);
+            throw;
         }
     }
 

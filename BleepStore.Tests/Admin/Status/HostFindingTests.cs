@@ -1,3 +1,4 @@
+using Amazon.S3;
 using BleepStore.Admin.Disks;
 using BleepStore.Admin.Status;
 using BleepStore.Storage.Pool.Disks;
@@ -48,6 +49,81 @@ public sealed class HostFindingTests
         var metrics = await server.CreateHttpClient().GetStringAsync("/metrics", Token);
         metrics.ShouldContain("bleepstore_disk_available_bytes{location=");
         metrics.ShouldContain("bleepstore_disk_capacity_bytes{location=");
+        metrics.ShouldContain("bleepstore_disk_read_only{location=");
+        metrics.ShouldContain("bleepstore_disk_errors_total{location=");
+    }
+
+    [Fact]
+    [Part(Parts.Slow)]
+    public async Task A_single_disk_that_serves_only_reads_has_that_state_and_cause()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var store = new TestDeployment(directory.Path);
+        await store.StartAsync();
+
+        // Permissions would not stop root.
+        var temporary = Path.Join(store.Objects, ".tmp");
+        Directory.Move(temporary, directory.Join("kept"));
+        await File.WriteAllTextAsync(temporary, "", Token);
+        await Should.ThrowAsync<AmazonS3Exception>(() => store.PutAsync("key", new byte[300_000]));
+
+        (await store.Server.WaitForCauseAsync(StatusKinds.DiskReadOnly)).Message.ShouldContain(temporary);
+        (await store.Server.WaitForFindingAsync(StatusKinds.StorageUnavailable)).CausedBy.ShouldBe("disk_read_only");
+        (await store.Server.RunCommandAsync("disk", "list")).Output.ShouldMatch("- +read-only");
+
+        File.Delete(temporary);
+        Directory.Move(directory.Join("kept"), temporary);
+        await store.Server.WaitForFindingsAsync(found => !found.Any(finding => finding.IsProblem));
+    }
+
+    [Fact]
+    [Part(Parts.Slow)]
+    public async Task The_disk_of_a_tier_is_named_if_it_is_low_or_corrupts_data()
+    {
+        using var tier = new TemporaryDirectory();
+        await using var server = await TestServer.StartAsync(options =>
+        {
+            options.Set("server.buckets", "files").AddLocalTier("cold", "STANDARD_IA", tier.Path).IsDurable = true;
+            options.ConfigureServices = services => services.AddSingleton(new LowSpaceLimit(Share: 2));
+        });
+        foreach (var key in "abc")
+        {
+            await server.Client.PutObjectAsync(
+                new()
+                {
+                    BucketName = "files",
+                    Key = $"{key}",
+                    ContentBody = new string(key, 300_000),
+                    StorageClass = S3StorageClass.StandardInfrequentAccess,
+                },
+                Token
+            );
+        }
+
+        foreach (var blob in Directory.GetDirectories(tier.Path, "??").SelectMany(Directory.GetFiles))
+        {
+            InProcessCluster.FlipBit(blob, offset: 1000);
+        }
+
+        await server.RunCommandAsync("check", "--deep", "--tiers");
+
+        var errors = await server.WaitForFindingAsync(StatusKinds.DiskErrors);
+        errors.Message.ShouldContain($"{tier.Path} has had 3 checksum errors");
+        errors.Action.Text.ShouldContain("recall");
+        string.Join('\n', (await server.ReadOverviewAsync()).Warnings).ShouldMatch("nearly full.*tier cold");
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_read_only_mount_does_not_suggest_a_failing_drive(bool isInPool)
+    {
+        var health = new DiskHealth(new DiskErrorCounter()) { IsProbed = isInPool };
+
+        health.RecordWriteError(new UnauthorizedAccessException("Read-only file system"));
+        health.RecordWriteError(new IOException("Input/output error", hresult: 5));
+
+        (health.Errors.Counts.Write, health.Errors.DriveCounts.Write).ShouldBe((2, 1));
     }
 
     [Fact]

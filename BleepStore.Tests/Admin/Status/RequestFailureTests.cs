@@ -91,6 +91,20 @@ public sealed class RequestFailureTests
         (await server.WaitForCauseAsync(StatusKinds.RequestsFailing)).Message.ShouldContain("quota");
     }
 
+    [Fact]
+    public async Task The_end_of_a_cause_does_not_hide_later_failures_of_another_kind()
+    {
+        await using var server = await StartAsync();
+        _others = [StatusKinds.StorageFull.Create("It is full.")];
+        await UploadAsync(server, new StorageFullException("No space left on device"));
+        await server.WaitForFindingAsync(StatusKinds.RequestsFailing);
+
+        _others = [];
+        await UploadAsync(server, new StorageUnavailableException("The cable is loose."));
+
+        (await server.ReadOverviewAsync()).Problems.ShouldHaveSingleItem().ShouldContain("cable");
+    }
+
     private Task<TestServer> StartAsync() =>
         TestServer.StartAsync(options =>
             options.Set("server.buckets", "files").ConfigureServices = services =>

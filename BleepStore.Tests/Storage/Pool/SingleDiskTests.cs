@@ -101,6 +101,11 @@ public sealed class SingleDiskTests : IAsyncDisposable
         (await FindProblemAsync()).ShouldNotBeNull("the test is repeated until it succeeds");
         await using var content = await _disk.OpenAsync(blob, 0, Length, Token);
         content.ShouldNotBeNull();
+        _disk.WriteProblem.ShouldNotBeNull().ShouldContain("Input/output error");
+
+        _files.Intercept = _ => DiskErrors.Input();
+        (await FindProblemAsync()).ShouldNotBeNull();
+        _disk.WriteProblem.ShouldBeNull("an unreadable disk is offline");
 
         _files.Intercept = null;
         (await FindProblemAsync()).ShouldBeNull();
