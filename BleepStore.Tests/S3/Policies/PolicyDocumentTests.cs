@@ -47,11 +47,13 @@ public sealed class PolicyDocumentTests
             .ShouldBe(isExpected ? PolicyDecision.Allow : PolicyDecision.None);
 
     [Theory]
-    [InlineData("'Effect':'Allow','Action':'s3:*'", PolicyDecision.Allow)]
-    [InlineData("'Effect':'Allow','NotAction':'s3:ListBucket'", PolicyDecision.None)]
-    [InlineData("'Effect':'Deny','NotAction':'s3:GetObject'", PolicyDecision.Deny)]
-    public void NotAction_can_deny_HeadBucket_but_never_grants_it(string rule, PolicyDecision expected) =>
-        Decide($"{{{rule},'Principal':'*','Resource':'*'}}", Ann, action: "s3:HeadBucket").ShouldBe(expected);
+    [InlineData("'Effect':'Allow','Action':'s3:*'", nameof(PolicyDecision.Allow))]
+    [InlineData("'Effect':'Allow','NotAction':'s3:ListBucket'", nameof(PolicyDecision.None))]
+    [InlineData("'Effect':'Deny','NotAction':'s3:GetObject'", nameof(PolicyDecision.Deny))]
+    public void NotAction_can_deny_HeadBucket_but_never_grants_it(string rule, string expected) =>
+        Decide($"{{{rule},'Principal':'*','Resource':'*'}}", Ann, action: "s3:HeadBucket")
+            .ToString()
+            .ShouldBe(expected);
 
     [Theory]
     [InlineData("'Resource':'arn:aws:s3:::b/*'", "arn:aws:s3:::b/a/b", true)]
