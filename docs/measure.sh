@@ -2,7 +2,8 @@
 # Builds the server like a release, and prints the measurements in docs/reference/performance.md. Takes about two hours.
 #   docs/measure.sh                 Run all parts except keys.
 #   docs/measure.sh single pool     Run some of them: single, pool, cluster, cluster-default, jobs-single, jobs-pool, jobs-cluster,
-#                                   jobs-cluster-default, process, stateless, database-cluster, garbage, rebuild, replication, tiering.
+#                                   jobs-cluster-default, secure-single, secure-pool, links-equal, links-slow,
+#                                   process, stateless, database-cluster, garbage, rebuild, replication, tiering.
 #   docs/measure.sh keys            Measure one node with 1, 10 and 100 million keys. Takes more than an hour.
 # Requires Linux, an idle host, and 100 GB on a real disk in TMPDIR. Run ./test.sh --release once to install MinIO, Garage, s5cmd, etcd and PostgreSQL.
 # Environment variables:
@@ -19,6 +20,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
+links="jobs cluster --other-code 2+1 --files 960 --large-size 96MiB --rounds 2 --links"
 declare -A commands=(
     [single]="peers single"
     [pool]="peers pool"
@@ -28,6 +30,10 @@ declare -A commands=(
     [jobs-pool]="jobs pool"
     [jobs-cluster]="jobs cluster --code 2+1"
     [jobs-cluster-default]="jobs cluster --code 1+2"
+    [secure-single]="jobs single --secure"
+    [secure-pool]="jobs pool --secure"
+    [links-equal]="$links 200 200 200"
+    [links-slow]="$links 200 200 20"
     [process]="bars --only start,memory --data ."
     [stateless]="scale --only servers"
     [database-cluster]="scale --only pool-writes,pool-rebuild,pool-idle --seconds 10"
@@ -37,12 +43,14 @@ declare -A commands=(
     [replication]="replication"
     [tiering]="tiering --tls"
 )
-[[ $# -gt 0 ]] || set -- single pool cluster cluster-default jobs-{single,pool,cluster,cluster-default} process stateless database-cluster garbage rebuild replication tiering
+[[ $# -gt 0 ]] || set -- single pool cluster cluster-default jobs-{single,pool,cluster,cluster-default} secure-{single,pool} links-{equal,slow} \
+    process stateless database-cluster garbage rebuild replication tiering
 for part in "$@"; do
     [[ -n $part && -n ${commands[$part]:-} ]] || { echo "Unknown part '$part'. See --help." >&2; exit 2; }
 done
 
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
+PATH=$PATH:/usr/sbin # tc
 for tools in "$root"/BleepStore.Tests/bin/tools/{minio,garage,s5cmd}-*/bin; do
     PATH=$tools:$PATH
 done

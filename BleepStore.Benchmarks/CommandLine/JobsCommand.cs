@@ -1,5 +1,6 @@
 using System.CommandLine;
 using BleepStore.Benchmarks.Jobs;
+using BleepStore.Benchmarks.Load;
 using BleepStore.Benchmarks.Peers;
 
 namespace BleepStore.Benchmarks.CommandLine;
@@ -14,6 +15,22 @@ internal sealed class JobsCommand : Command
         Description = "Size of the large file",
     };
     private readonly PositiveOption<int> _rounds = new("--rounds", "Number of interleaved rounds", 3);
+    private readonly Option<bool> _secure = new("--secure")
+    {
+        Description = "Use TLS and SSE-S3 (one node, without Garage)",
+    };
+    private readonly Option<int[]> _links = new("--links")
+    {
+        HelpName = "N N N",
+        Description = "Limit the links of the three nodes to these Mbit/s. Clients use the first node",
+        AllowMultipleArgumentsPerToken = true,
+        Arity = ArgumentArity.OneOrMore,
+    };
+    private readonly Option<string> _otherCode = new("--other-code")
+    {
+        HelpName = "K+M",
+        Description = "Also show a BleepStore cluster with this storage.code, without ranking it",
+    };
 
     public JobsCommand()
         : base(
@@ -25,22 +42,36 @@ internal sealed class JobsCommand : Command
         Options.Add(_files);
         Options.Add(_largeSize);
         Options.Add(_rounds);
+        Options.Add(_secure);
+        Options.Add(_links);
+        Options.Add(_otherCode);
         SetAction(RunAsync);
     }
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
+        var setup = new StoreSetup
+        {
+            IsSecure = parsed.GetValue(_secure),
+            Links = parsed.GetValue(_links) ?? [],
+            OtherCode = parsed.GetValue(_otherCode),
+        };
+        if (setup.Links is not ([] or [> 0, > 0, > 0]))
+        {
+            throw new LoadException("--links needs three positive speeds, such as 200 200 20.");
+        }
+
         // Report a missing client before starting the stores.
         await ExternalCommand.RunAsync(JobComparison.Client, ["version"], cancellationToken);
-        return await _stores.RunAsync(parsed, addsMinioWithTls: false, CompareAsync, cancellationToken);
+        return await _stores.RunAsync(parsed, setup, CompareAsync, cancellationToken);
 
         async Task<bool> CompareAsync(IReadOnlyList<ComparedStore> stores, StoreShape shape)
         {
             var output = parsed.InvocationConfiguration.Output;
             await output.WriteLineAsync(string.Join(", ", stores.Select(store => $"{store.Name} {store.Version}")));
-            using var files = new JobFiles(parsed.GetValue(_files), parsed.GetValue(_largeSize));
-            await new JobComparison(stores, shape, files, output).RunAsync(parsed.GetValue(_rounds), cancellationToken);
-            return true;
+            using var files = new JobFiles(parsed.GetValue(_files), parsed.GetValue(_largeSize), setup.Links.Count);
+            var comparison = new JobComparison(stores, shape, setup, files, output);
+            return await comparison.RunAsync(parsed.GetValue(_rounds), cancellationToken);
         }
     }
 }

@@ -52,7 +52,12 @@ internal sealed class PeersCommand : Command
         }
 
         var rows = PeerRow.All.Where(row => only.Length == 0 || only.Contains(row.Name, StringComparer.Ordinal));
-        return await _stores.RunAsync(parsed, addsMinioWithTls: true, CompareAsync, cancellationToken);
+        return await _stores.RunAsync(
+            parsed,
+            new StoreSetup { AddsMinioWithTls = true },
+            CompareAsync,
+            cancellationToken
+        );
 
         Task<bool> CompareAsync(IReadOnlyList<ComparedStore> stores, StoreShape shape) =>
             new PeerComparison(

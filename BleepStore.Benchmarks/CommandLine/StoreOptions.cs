@@ -56,11 +56,10 @@ internal sealed class StoreOptions
     }
 
     /// <summary>Starts the stores, runs the comparison, and stops them. Returns the exit code.</summary>
-    /// <param name="addsMinioWithTls">True to also start a MinIO cluster that encrypts its traffic.</param>
     /// <param name="compare">Takes BleepStore, followed by its peers. Returns false if a request failed.</param>
     public async Task<int> RunAsync(
         ParseResult parsed,
-        bool addsMinioWithTls,
+        StoreSetup setup,
         Func<IReadOnlyList<ComparedStore>, StoreShape, Task<bool>> compare,
         CancellationToken cancellationToken
     )
@@ -70,6 +69,11 @@ internal sealed class StoreOptions
         var code = parsed.GetValue(_code);
         if (nodes > 1)
         {
+            if (setup.IsSecure)
+            {
+                throw new LoadException("--secure applies only to one node.");
+            }
+
             if (!PrivateNetwork.IsInside)
             {
                 return await PrivateNetwork.RestartInsideAsync();
@@ -81,38 +85,68 @@ internal sealed class StoreOptions
         {
             throw new LoadException("--code applies only to a cluster.");
         }
+        else if (setup.HasLinks || setup.OtherCode is not null)
+        {
+            throw new LoadException("--links and --other-code apply only to a cluster.");
+        }
 
         await parsed.InvocationConfiguration.Output.WriteLineAsync(Machine.Describe().ToString());
         var program = parsed.GetValue(_server)?.FullName ?? Path.Combine(AppContext.BaseDirectory, "bleepstore");
-        await using var peers = new PeerDeployment(nodes);
-        await using var deployment = new Deployment(program);
+        using var network = new LimitedNetwork(setup.Links);
+        await using var peers = new PeerDeployment(nodes) { HasEncryptionKey = setup.IsSecure };
         var minio = parsed.GetValue(_minio)?.FullName ?? "minio";
-        List<ComparedStore> others = [await peers.StartMinioAsync(minio, hasPool, hasTls: false, cancellationToken)];
-        if (addsMinioWithTls && nodes > 1 && !parsed.GetValue(_minioOnly))
+        var minioHosts = await network.AddHostsAsync(cancellationToken);
+        List<ComparedStore> others =
+        [
+            await peers.StartMinioAsync(minio, hasPool, setup.IsSecure, cancellationToken, minioHosts),
+        ];
+        if (setup.AddsMinioWithTls && nodes > 1 && !parsed.GetValue(_minioOnly))
         {
-            others.Add(await peers.StartMinioAsync(minio, hasPool, hasTls: true, cancellationToken));
+            var encrypted = await peers.StartMinioAsync(minio, hasPool, hasTls: true, cancellationToken);
+            others.Add(encrypted with { Name = "MinIO with TLS", IsReference = true });
         }
 
-        // Garage has no parity within a node.
-        if (!hasPool && !parsed.GetValue(_minioOnly))
+        // Garage has no parity within a node, no TLS and no SSE-S3.
+        if (!hasPool && !setup.IsSecure && !parsed.GetValue(_minioOnly))
         {
-            others.Add(await peers.StartGarageAsync(parsed.GetValue(_garage)?.FullName ?? "garage", cancellationToken));
+            var garage = parsed.GetValue(_garage)?.FullName ?? "garage";
+            var garageHosts = await network.AddHostsAsync(cancellationToken);
+            others.Add(await peers.StartGarageAsync(garage, garageHosts, cancellationToken));
         }
 
+        await using var deployment = new Deployment(program)
+        {
+            Certificate = setup.IsSecure ? peers.Certificate : null,
+        };
         var version = (await ExternalCommand.RunAsync(program, ["--version"], cancellationToken)).Split(' ')[^1];
         var own = new ComparedStore(
             "BleepStore",
             $"{version} ({ServerBuild.Describe(program)}{(code is null ? "" : ", " + code)})",
-            await StartAsync()
-        );
-        ComparedStore[] stores =
+            await StartAsync(code)
+        )
+        {
+            DataDirectory = deployment.DataDirectory,
+            CertificateFile = deployment.Certificate?.CertificateFile,
+        };
+        List<ComparedStore> stores =
         [
-            own with
-            {
-                DataDirectory = deployment.DataDirectory,
-            },
+            own,
             .. others.Select(other => other with { DataDirectory = peers.DataDirectory }),
         ];
+        if (setup.OtherCode is { } otherCode)
+        {
+            var servers = await StartAsync(otherCode);
+            stores.Add(
+                own with
+                {
+                    Name = $"BleepStore {otherCode}",
+                    Version = version,
+                    Nodes = servers,
+                    IsReference = true,
+                }
+            );
+        }
+
         var shape = nodes switch
         {
             _ when hasPool => StoreShape.Pool,
@@ -121,16 +155,17 @@ internal sealed class StoreOptions
         };
         return await compare(stores, shape) ? 0 : 1;
 
-        async Task<IReadOnlyList<ScaleServer>> StartAsync()
+        async Task<IReadOnlyList<ScaleServer>> StartAsync(string? clusterCode)
         {
             if (hasPool)
             {
                 return [await deployment.StartPoolAsync(storesAllInPool: false, cancellationToken)];
             }
 
+            var hosts = await network.AddHostsAsync(cancellationToken);
             return nodes == 1
                 ? [await deployment.StartSingleAsync(cancellationToken)]
-                : await deployment.StartClusterAsync(nodes, cancellationToken, code);
+                : await deployment.StartClusterAsync(nodes, cancellationToken, clusterCode, hosts);
         }
     }
 }

@@ -85,7 +85,10 @@ internal sealed class TieringCommand : Command
             await using var peers = new PeerDeployment(nodes: 1);
             var minio = parsed.GetValue(_minio)?.FullName ?? "minio";
             var tier = await peers.StartMinioAsync(minio, hasPool: false, parsed.GetValue(_tls), cancellationToken);
-            await using var deployment = new Deployment(program) { TrustedCertificateFile = peers.CertificateFile };
+            await using var deployment = new Deployment(program)
+            {
+                TrustedCertificateFile = peers.Certificate?.CertificateFile,
+            };
             await output.WriteLineAsync($"MinIO: {tier.Version}");
             await scenarios.CompareAsync(
                 await TieringServer.StartBleepStoreAsync(

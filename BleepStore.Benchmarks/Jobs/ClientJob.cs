@@ -3,12 +3,12 @@ using BleepStore.Benchmarks.Peers;
 namespace BleepStore.Benchmarks.Jobs;
 
 /// <summary>One s5cmd command, and one table row. Each target is a ratio of BleepStore's speed to that of the faster peer.</summary>
-/// <param name="Arguments">Returns the command's arguments for the URL of the round's folder.</param>
+/// <param name="Arguments">Returns the command's arguments for the URL of the round's folder and the index of the client's node.</param>
 internal sealed record ClientJob(
     string Title,
     double? NodeTarget,
     double? ClusterTarget,
-    Func<string, string[]> Arguments
+    Func<string, int, string[]> Arguments
 )
 {
     /// <summary>The target for the first round of the first job.</summary>
@@ -23,23 +23,88 @@ internal sealed record ClientJob(
     /// <summary>True if the job is ranked against MinIO alone, because Garage skips a part of the work.</summary>
     public bool IsComparedWithMinio { get; private init; }
 
+    /// <summary>True if every node has a client. Otherwise, only the first has one.</summary>
+    public bool UsesEveryNode { get; private init; }
+
     /// <summary>Returns the jobs in the order in which they must run.</summary>
-    public static ClientJob[] CreateAll(JobFiles files) =>
+    public static ClientJob[] CreateAll(JobFiles files, StoreSetup setup)
+    {
+        var size = FormattableString.Invariant($"{files.LargeBytes >> 20:n0} MiB");
+        ClientJob uploadTree = new(
+            FormattableString.Invariant($"Upload {files.Count:n0} mixed files"),
+            null,
+            null,
+            static (url, _) => ["cp", $"{JobFiles.Tree}/", $"{url}/tree/"]
+        );
+        ClientJob downloadTree = new("Download them", 1, 1.3, static (url, _) =>
+            ["cp", $"{url}/tree/*", $"{JobFiles.Downloads}/"]
+        )
+        {
+            DownloadsTree = true,
+        };
+        ClientJob upload = new($"Upload {size}", 1.1, 1, static (url, _) => ["cp", JobFiles.Large, $"{url}/large"]);
+        ClientJob download = new("Download it", 1.1, 1, static (url, _) => ["cat", $"{url}/large"]);
+        ClientJob copy = new("Copy it", 1.5, 1, static (url, _) => ["cp", $"{url}/large", $"{url}/copy"])
+        {
+            IsComparedWithMinio = true,
+        };
+        if (!setup.HasLinks)
+        {
+            return
+            [
+                uploadTree,
+                new("Sync them without changes", null, null, static (url, _) =>
+                    ["sync", "--size-only", $"{JobFiles.Tree}/", $"{url}/tree/"]
+                ),
+                downloadTree,
+                new("Rename them", null, null, static (url, _) => ["mv", $"{url}/tree/*", $"{url}/moved/"]),
+                new("Delete them", null, null, static (url, _) => ["rm", $"{url}/moved/*"]),
+                upload,
+                download,
+                new("Download it with a cold cache", null, null, download.Arguments) { IsCold = true },
+                copy,
+            ];
+        }
+
+        ClientJob[] jobs =
         [
-            new(FormattableString.Invariant($"Upload {files.Count:n0} mixed files"), null, null, static url =>
-                ["cp", $"{JobFiles.Tree}/", $"{url}/tree/"]
+            upload,
+            download,
+            copy,
+            new(FormattableString.Invariant($"Upload {files.PhotoCount:n0} photos"), null, null, static (url, _) =>
+                ["cp", $"{JobFiles.Photos}/", $"{url}/photos/"]
             ),
-            new("Download them", 1, 1.3, static url => ["cp", $"{url}/tree/*", $"{JobFiles.Downloads}/"])
+            uploadTree,
+            downloadTree,
+            new("Rename the photos", null, null, static (url, _) => ["mv", $"{url}/photos/*", $"{url}/moved/"])
             {
-                DownloadsTree = true,
+                IsComparedWithMinio = true,
             },
-            new(FormattableString.Invariant($"Upload {files.LargeBytes >> 20:n0} MiB"), 1.1, 1, static url =>
-                ["cp", JobFiles.Large, $"{url}/large"]
-            ),
-            new("Download it", 1.1, 1, static url => ["cat", $"{url}/large"]),
-            new("Download it with a cold cache", null, null, static url => ["cat", $"{url}/large"]) { IsCold = true },
-            new("Copy it", 1.5, 1, static url => ["cp", $"{url}/large", $"{url}/copy"]) { IsComparedWithMinio = true },
         ];
+
+        // The client of a slow node would only measure that node's link.
+        if (setup.Links.Min() < setup.Links.Max())
+        {
+            return jobs;
+        }
+
+        return
+        [
+            .. jobs,
+            new($"Upload {size} through all nodes", null, null, static (url, node) =>
+                ["cp", JobFiles.ShareOf(node), $"{url}/"]
+            )
+            {
+                UsesEveryNode = true,
+            },
+            new("Download it through all nodes", null, null, static (url, node) =>
+                ["cat", $"{url}/{JobFiles.ShareOf(node)}"]
+            )
+            {
+                UsesEveryNode = true,
+            },
+        ];
+    }
 
     public double? TargetOf(StoreShape shape) => shape == StoreShape.Cluster ? ClusterTarget : NodeTarget;
 }

@@ -10,24 +10,29 @@ namespace BleepStore.Benchmarks.Jobs;
 internal sealed class JobComparison(
     IReadOnlyList<ComparedStore> stores,
     StoreShape shape,
+    StoreSetup setup,
     JobFiles files,
     TextWriter output
 )
 {
     public const string Client = "s5cmd";
 
+    // An idle cluster's heartbeats stay below this number of bytes per interval.
+    private const long QuietBytes = 300_000;
+
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan QuietInterval = TimeSpan.FromSeconds(0.5);
+    private static readonly TimeSpan QuietTimeout = TimeSpan.FromMinutes(1);
 
     private readonly ProgressLine _progress = new(output);
 
-    /// <summary>Measures the jobs.</summary>
-    /// <exception cref="LoadException">A job failed.</exception>
-    public async Task RunAsync(int rounds, CancellationToken cancellationToken)
+    /// <summary>Measures the jobs. Returns false if one failed.</summary>
+    public async Task<bool> RunAsync(int rounds, CancellationToken cancellationToken)
     {
         await Task.Delay(IdleTime, cancellationToken);
         var idle = stores.Select(store => FormatMemory(store, ProcessUsage.Resident)).ToArray();
         var allocated = stores.Select(store => FormatMemory(store, ProcessUsage.Allocated)).ToArray();
-        var jobs = ClientJob.CreateAll(files);
+        var jobs = ClientJob.CreateAll(files, setup);
         var times = jobs.Select(_ => stores.Select(_ => new List<Timing>()).ToArray()).ToArray();
         for (var round = 1; round <= rounds; round++)
         {
@@ -43,7 +48,8 @@ internal sealed class JobComparison(
         }
 
         _progress.Clear();
-        WriteHeader("Seconds, median ± half the range (server CPU)", "Ratio to the faster peer", "Target");
+        var cost = setup.HasLinks ? "MiB on the busiest link" : "server CPU";
+        WriteHeader($"Seconds, median ± half the range ({cost})", "Ratio to the faster peer", "Target");
         WriteJob(
             $"{jobs[0].Title}, first after startup",
             [.. times[0].Select(timings => timings[..1])],
@@ -58,6 +64,7 @@ internal sealed class JobComparison(
         WriteRow(["Idle after startup", .. idle]);
         WriteRow(["The same, without mapped files", .. allocated]);
         WriteRow(["Peak", .. stores.Select(store => FormatMemory(store, ProcessUsage.Peak))]);
+        return !times.SelectMany(results => results).Any(HasFailed);
     }
 
     private static string Text(FormattableString text) => FormattableString.Invariant(text);
@@ -71,31 +78,48 @@ internal sealed class JobComparison(
         return (sorted[(sorted.Length - 1) / 2] + sorted[sorted.Length / 2]) / 2;
     }
 
-    private static string Format(List<Timing> timings, double median)
+    private static bool HasFailed(List<Timing> timings) => timings.Contains(Timing.Failed);
+
+    /// <summary>Waits for background transfers, so that their bytes count toward the job that caused them.</summary>
+    private static async Task WaitForQuietLinksAsync(ComparedStore store, CancellationToken cancellationToken)
     {
-        var range = timings.Max(timing => timing.Seconds) - timings.Min(timing => timing.Seconds);
-        return Text(
-            $"{median:0.00}{(timings.Count > 1 ? Text($" ±{50 * range / median:0}%") : "")} ({Median(timings.Select(timing => timing.Cpu)):0.00})"
-        );
+        var started = Stopwatch.GetTimestamp();
+        long before;
+        do
+        {
+            before = store.ReadTraffic().Sum();
+            await Task.Delay(QuietInterval, cancellationToken);
+        } while (store.ReadTraffic().Sum() - before >= QuietBytes && Stopwatch.GetElapsedTime(started) < QuietTimeout);
     }
 
-    private async Task<Timing> TimeAsync(
-        ComparedStore store,
-        ClientJob job,
-        int round,
-        CancellationToken cancellationToken
-    )
+    private string Format(List<Timing> timings, double? median)
     {
-        var endpoint = store.Nodes[0].Endpoint;
-        string[] command =
-        [
-            Client,
-            "--log",
-            "error",
-            "--endpoint-url",
-            $"http://{endpoint.Host}",
-            .. job.Arguments(Text($"s3://{endpoint.Bucket}/round{round}")),
-        ];
+        if (median is null)
+        {
+            return "failed";
+        }
+
+        var range = timings.Max(timing => timing.Seconds) - timings.Min(timing => timing.Seconds);
+        var spread = timings.Count > 1 ? Text($" ±{50 * range / median:0}%") : "";
+        var cost = setup.HasLinks
+            ? Text($"{Median(timings.Select(timing => timing.LinkBytes)) / (1 << 20):0}")
+            : Text($"{Median(timings.Select(timing => timing.Cpu)):0.00}");
+        return Text($"{median:0.00}{spread} ({cost})");
+    }
+
+    private ProcessStartInfo CreateClient(ComparedStore store, int node, ClientJob job, int round)
+    {
+        var endpoint = store.Nodes[node].Endpoint;
+        List<string> command = [Client, "--log", "error", "--endpoint-url", $"{endpoint.Url.Scheme}://{endpoint.Host}"];
+        if (setup.HasLinks)
+        {
+            // Retries would hide the requests that fail on a congested link.
+            command.AddRange("--retry-count", "0");
+        }
+
+        var arguments = job.Arguments(Text($"s3://{endpoint.Bucket}/round{round}"), node);
+        string[] encryption = setup.IsSecure && arguments[0] is "cp" or "mv" ? ["--sse", "AES256"] : [];
+        command.AddRange([arguments[0], .. encryption, .. arguments[1..]]);
 
         // The shell discards a download, which would otherwise pass through this process. The client gets none of the user's AWS settings.
         var start = new ProcessStartInfo("/bin/sh", ["-c", "exec \"$@\" > /dev/null", "sh", .. command])
@@ -109,6 +133,18 @@ internal sealed class JobComparison(
         start.Environment["AWS_SECRET_ACCESS_KEY"] = endpoint.SecretKey;
         start.Environment["AWS_REGION"] = endpoint.Region;
         start.Environment["AWS_EC2_METADATA_DISABLED"] = "true";
+        start.Environment["SSL_CERT_FILE"] = store.CertificateFile;
+        return start;
+    }
+
+    private async Task<Timing> TimeAsync(
+        ComparedStore store,
+        ClientJob job,
+        int round,
+        CancellationToken cancellationToken
+    )
+    {
+        files.DeleteDownloads();
 
         // Keep the previous job's dirty pages from slowing this one.
         await ExternalCommand.RunAsync("sync", ["--file-system", files.Root], cancellationToken);
@@ -117,30 +153,72 @@ internal sealed class JobComparison(
             PageCache.Drop(store.DataDirectory);
         }
 
+        var before = store.ReadTraffic();
+        try
+        {
+            var timing = await RunClientsAsync(store, job, round, cancellationToken);
+            if (job.DownloadsTree)
+            {
+                files.CheckDownloads(store.Name);
+            }
+
+            if (!setup.HasLinks)
+            {
+                return timing;
+            }
+
+            await WaitForQuietLinksAsync(store, cancellationToken);
+            return timing with { LinkBytes = store.ReadTraffic().Zip(before, (end, start) => end - start).Max() };
+        }
+        catch (LoadException e)
+        {
+            // The client prints one line for each failed file.
+            _progress.Clear();
+            await output.WriteLineAsync($"{store.Name}: {e.Message.Split('\n')[0]}");
+            return Timing.Failed;
+        }
+    }
+
+    private async Task<Timing> RunClientsAsync(
+        ComparedStore store,
+        ClientJob job,
+        int round,
+        CancellationToken cancellationToken
+    )
+    {
+        var nodes = Enumerable.Range(0, job.UsesEveryNode ? store.Nodes.Count : 1);
+        var clients = nodes.Select(node => CreateClient(store, node, job, round)).ToArray();
         var processIds = store.FindProcessIds();
         var cpu = ProcessUsage.Cpu(processIds);
         var started = Stopwatch.GetTimestamp();
-        await ExternalCommand.RunAsync(start, cancellationToken);
-        var timing = new Timing(
+        await Task.WhenAll(clients.Select(client => ExternalCommand.RunAsync(client, cancellationToken)));
+        return new Timing(
             Stopwatch.GetElapsedTime(started).TotalSeconds,
             (ProcessUsage.Cpu(processIds) - cpu).TotalSeconds
         );
-        if (job.DownloadsTree)
-        {
-            files.CheckDownloads(store.Name);
-        }
-
-        return timing;
     }
 
     private void WriteJob(string title, List<Timing>[] results, double? target, bool isComparedWithMinio = false)
     {
-        var medians = results.Select(timings => Median(timings.Select(timing => timing.Seconds))).ToArray();
-        var ratio = (isComparedWithMinio ? medians[1] : medians.Skip(1).Min()) / medians[0];
+        double?[] medians =
+        [
+            .. results.Select(timings =>
+                HasFailed(timings) ? (double?)null : Median(timings.Select(timing => timing.Seconds))
+            ),
+        ];
+        var peers = medians.Where((_, index) => index > 0 && !stores[index].IsReference);
+        var ratio = (isComparedWithMinio ? medians[1] : peers.Min()) / medians[0];
         var baseline = isComparedWithMinio ? " × MinIO" : "";
         var missed = ratio < target ? " (**missed**)" : "";
-        var verdict = target is null ? "" : Text($"≥ {target}{baseline}{missed}");
-        WriteRow([title, .. results.Zip(medians, Format), Text($"{ratio:0.00}"), verdict]);
+
+        // The targets apply to unencrypted jobs on loopback.
+        var verdict = target is null || setup.IsSecure || setup.HasLinks ? "" : Text($"≥ {target}{missed}");
+        WriteRow([
+            title,
+            .. results.Zip(medians, Format),
+            ratio is null ? "" : Text($"{ratio:0.00}{baseline}"),
+            verdict,
+        ]);
     }
 
     private void WriteHeader(string title, params string[] lastColumns)
@@ -152,5 +230,8 @@ internal sealed class JobComparison(
 
     private void WriteRow(string[] cells) => output.WriteLine($"| {string.Join(" | ", cells)} |");
 
-    private sealed record Timing(double Seconds, double Cpu);
+    private sealed record Timing(double Seconds, double Cpu, double LinkBytes = 0)
+    {
+        public static Timing Failed { get; } = new(double.PositiveInfinity, 0);
+    }
 }

@@ -26,6 +26,12 @@ internal sealed record ComparedStore(string Name, string Version, IReadOnlyList<
     /// <summary>A directory that contains the store's data.</summary>
     public string DataDirectory { get; init; } = "";
 
+    /// <summary>The certificate that clients must trust, or null without TLS.</summary>
+    public string? CertificateFile { get; init; }
+
+    /// <summary>Returns the bytes that each limited link has carried in each direction.</summary>
+    public long[] ReadTraffic() => [.. Nodes.SelectMany(node => node.Host.ReadTraffic())];
+
     /// <summary>Returns the processes of all nodes, including their etcd members.</summary>
     public int[] FindProcessIds() => [.. Nodes.SelectMany(node => ProcessUsage.WithChildren(node.Process.ProcessId))];
 }
@@ -49,7 +55,10 @@ internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
     public string DataDirectory => _directory;
 
     /// <summary>The certificate of the MinIO with TLS, if one has started. A later MinIO without TLS trusts it.</summary>
-    public string? CertificateFile { get; private set; }
+    public ServerCertificate? Certificate { get; private set; }
+
+    /// <summary>True to give MinIO the key that SSE-S3 requires.</summary>
+    public bool HasEncryptionKey { get; init; }
 
     /// <summary>Starts MinIO with one drive per node. Three nodes use 2+1 erasure coding, and must run in a <see cref="PrivateNetwork"/>.</summary>
     /// <param name="hasPool">True to give a single node the drives and the parity of <see cref="Deployment.StartPoolAsync"/>.</param>
@@ -58,20 +67,22 @@ internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
         string program,
         bool hasPool,
         bool hasTls,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        NodeHost[]? hosts = null
     )
     {
         var version = MinioVersion()
             .Match(await ExternalCommand.RunAsync(program, ["--version"], cancellationToken))
             .Value;
         var ports = Enumerable.Range(FreePorts.Find(nodes), nodes).ToArray();
-        var host = nodes == 1 ? "127.0.0.1" : PrivateNetwork.Address;
+        hosts ??= [.. Enumerable.Repeat(nodes == 1 ? NodeHost.Loopback : new NodeHost(PrivateNetwork.Address), nodes)];
         var certificates = Text($"{_directory}/certificates{ports[0]}");
-        var trust = hasTls
-            ? await MinioCertificate.CreateAsync(certificates, IPAddress.Parse(host), cancellationToken)
+        var certificate = hasTls
+            ? await ServerCertificate.CreateAsync(certificates, IPAddress.Parse(hosts[0].Address), cancellationToken)
             : null;
-        var drives = ports
-            .Select(port => Text($"{(nodes == 1 ? "" : UrlOf(host, port, trust))}{_directory}/minio{port}"))
+        var trust = certificate?.Trust;
+        var drives = hosts
+            .Zip(ports, (host, port) => Text($"{(nodes == 1 ? "" : UrlOf(host, port, trust))}{_directory}/minio{port}"))
             .ToArray();
         var variables = new Dictionary<string, string>(StringComparer.Ordinal)
         {
@@ -86,11 +97,16 @@ internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
         };
         if (hasTls)
         {
-            CertificateFile = Path.Combine(certificates, "public.crt");
+            Certificate = certificate;
         }
-        else if (CertificateFile is not null)
+        else if (Certificate is not null)
         {
-            variables["SSL_CERT_FILE"] = CertificateFile;
+            variables["SSL_CERT_FILE"] = Certificate.CertificateFile;
+        }
+
+        if (HasEncryptionKey)
+        {
+            variables["MINIO_KMS_SECRET_KEY"] = "benchmark:" + Convert.ToBase64String(Convert.FromHexString(SecretKey));
         }
 
         if (hasPool)
@@ -105,11 +121,11 @@ internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
         }
 
         string[] options = ["server", "--quiet", "--certs-dir", certificates];
-        var servers = ports
-            .Select(port =>
+        var servers = hosts
+            .Zip(ports, (host, port) =>
                 Launch(
                     program,
-                    [.. options, "--address", Text($"{host}:{port}"), .. drives],
+                    [.. options, "--address", Text($"{host.Address}:{port}"), .. drives],
                     variables,
                     host,
                     port,
@@ -119,13 +135,17 @@ internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
             .ToArray();
         await WaitAsync(servers, "/minio/health/cluster", cancellationToken);
         return await CreateBucketAsync(
-            new ComparedStore(hasTls ? "MinIO with TLS" : "MinIO", version, servers) { IsReference = hasTls },
+            new ComparedStore("MinIO", version, servers) { CertificateFile = certificate?.CertificateFile },
             cancellationToken
         );
     }
 
     /// <summary>Starts Garage with one replica per node and without compression.</summary>
-    public async Task<ComparedStore> StartGarageAsync(string program, CancellationToken cancellationToken)
+    public async Task<ComparedStore> StartGarageAsync(
+        string program,
+        NodeHost[]? hosts,
+        CancellationToken cancellationToken
+    )
     {
         var version = GarageVersion()
             .Match(await ExternalCommand.RunAsync(program, ["--version"], cancellationToken))
@@ -135,12 +155,13 @@ internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
         var servers = new ScaleServer[nodes];
         for (var node = 0; node < nodes; node++)
         {
+            var host = hosts?[node] ?? NodeHost.Loopback;
             await File.WriteAllTextAsync(
                 FileOf(node),
-                GarageConfiguration(Text($"{_directory}/garage{node}"), first + node, first + nodes + node),
+                GarageConfiguration(Text($"{_directory}/garage{node}"), host, first + node, first + nodes + node),
                 cancellationToken
             );
-            servers[node] = Launch(program, ["-c", FileOf(node), "server"], variables, "127.0.0.1", first + node);
+            servers[node] = Launch(program, ["-c", FileOf(node), "server"], variables, host, first + node);
         }
 
         await WaitAsync(servers, "/", cancellationToken);
@@ -192,10 +213,10 @@ internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
 
     private static string Text(FormattableString text) => FormattableString.Invariant(text);
 
-    private static string UrlOf(string host, int port, X509ChainPolicy? trust) =>
-        Text($"{(trust is null ? "http" : "https")}://{host}:{port}");
+    private static string UrlOf(NodeHost host, int port, X509ChainPolicy? trust) =>
+        Text($"{(trust is null ? "http" : "https")}://{host.Address}:{port}");
 
-    private string GarageConfiguration(string directory, int port, int rpcPort) =>
+    private string GarageConfiguration(string directory, NodeHost host, int port, int rpcPort) =>
         string.Create(
             CultureInfo.InvariantCulture,
             $"""
@@ -205,12 +226,12 @@ internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
             data_fsync = true
             compression_level = "none"
             replication_factor = {nodes}
-            rpc_bind_addr = "127.0.0.1:{rpcPort}"
-            rpc_public_addr = "127.0.0.1:{rpcPort}"
+            rpc_bind_addr = "{host.Address}:{rpcPort}"
+            rpc_public_addr = "{host.Address}:{rpcPort}"
             rpc_secret = "{SecretKey}"
             [s3_api]
             s3_region = "{Region}"
-            api_bind_addr = "127.0.0.1:{port}"
+            api_bind_addr = "{host.Address}:{port}"
             """
         );
 
@@ -218,19 +239,23 @@ internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
         string program,
         string[] arguments,
         Dictionary<string, string> variables,
-        string host,
+        NodeHost host,
         int port,
         X509ChainPolicy? trust = null
     )
     {
-        _processes.Add(ChildServer.Launch(program, arguments, variables));
+        var command = host.Wrap([program, .. arguments]);
+        _processes.Add(ChildServer.Launch(command[0], command[1..], variables));
         return new ScaleServer(
             _processes[^1],
             new S3Endpoint(new Uri(UrlOf(host, port, trust)), AccessKey, SecretKey, Region, "benchmark")
             {
                 Trust = trust,
             }
-        );
+        )
+        {
+            Host = host,
+        };
     }
 
     private static async Task WaitAsync(ScaleServer[] servers, string path, CancellationToken cancellationToken)

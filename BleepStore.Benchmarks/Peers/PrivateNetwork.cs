@@ -27,7 +27,14 @@ internal static class PrivateNetwork
             new ProcessStartInfo("unshare", ["--net", .. user, program, .. Environment.GetCommandLineArgs()[1..]])
             {
                 UseShellExecute = false,
-                Environment = { [Marker] = "1" },
+
+                // The namespace cannot reach a proxy.
+                Environment =
+                {
+                    [Marker] = "1",
+                    ["no_proxy"] = "*",
+                    ["NO_PROXY"] = "*",
+                },
             }
         );
 

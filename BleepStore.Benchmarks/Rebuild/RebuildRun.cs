@@ -40,7 +40,7 @@ internal sealed class RebuildRun(ScaleServer server, long sizeBytes, TextWriter 
     private static readonly TimeSpan StallTimeout = TimeSpan.FromMinutes(2);
     private static readonly Uri DisksUrl = new("/admin/disks", UriKind.Relative);
 
-    private readonly HttpClient _admin = Deployment.CreateAdminClient(server);
+    private readonly HttpClient _admin = AdminApi.CreateClient(server);
     private readonly ProgressLine _progress = new(output);
     private int _objects;
     private int _rebuilds;

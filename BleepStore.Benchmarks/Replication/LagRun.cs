@@ -19,7 +19,7 @@ internal sealed class LagRun(ScaleServer source, Payload payload, TimeSpan durat
     private static readonly TimeSpan SampleInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromMinutes(10);
 
-    private readonly HttpClient _admin = Deployment.CreateAdminClient(source);
+    private readonly HttpClient _admin = AdminApi.CreateClient(source);
     private DateTimeOffset _recoveryPoint;
     private long _keys;
 

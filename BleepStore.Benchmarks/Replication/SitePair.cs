@@ -39,7 +39,7 @@ internal sealed class SitePair(ScaleServer source, ScaleServer destination)
         EnableVersioning(source);
         EnableVersioning(destination);
         var remote = destination.Endpoint;
-        using var admin = Deployment.CreateAdminClient(source);
+        using var admin = AdminApi.CreateClient(source);
         using var response = await admin.PutAsJsonAsync(
             new Uri("/admin/replication/targets/away", UriKind.Relative),
             new

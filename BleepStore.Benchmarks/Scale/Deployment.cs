@@ -1,11 +1,10 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Net;
-using System.Net.Http.Json;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using BleepStore.Benchmarks.Baselines;
 using BleepStore.Benchmarks.Load;
+using BleepStore.Benchmarks.Peers;
 using BleepStore.Benchmarks.Targets;
 using BleepStore.Benchmarks.Wire;
 using BleepStore.Benchmarks.Workloads;
@@ -18,6 +17,8 @@ internal sealed record ScaleServer(ChildServer Process, S3Endpoint Endpoint)
 {
     /// <summary>The server's data directory.</summary>
     public string Data { get; init; } = "";
+
+    public NodeHost Host { get; init; } = NodeHost.Loopback;
 
     public RequestFactory Requests { get; } = new(Endpoint, TimeProvider.System);
 
@@ -33,13 +34,10 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
     public const int PoolParity = 2;
 
     private const string AccessKey = "bleepstore";
-    private const string SecretKey = "bleepstore-secret";
-    private const string AdminToken = "scale-benchmark-token";
+    private const string SecretKey = "scale-benchmark-secret";
     private const string Region = "us-east-1";
     private const string Bucket = "benchmark";
     private const int PortsPerNode = 3;
-
-    private static readonly TimeSpan HealthTimeout = TimeSpan.FromMinutes(3);
 
     private readonly string _directory = Directory.CreateTempSubdirectory("bleepstore-scale-").FullName;
     private readonly List<ChildServer> _processes = [];
@@ -48,6 +46,9 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
     private DelayProxy? _proxy;
     private WebApplication? _provider;
     private int _started;
+
+    /// <summary>The certificate that the servers present, or null to serve HTTP.</summary>
+    public ServerCertificate? Certificate { get; init; }
 
     /// <summary>A certificate that the servers trust.</summary>
     public string? TrustedCertificateFile { get; init; }
@@ -178,49 +179,42 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
         return server;
     }
 
-    /// <summary>Returns a client for a server's admin API.</summary>
-    public static HttpClient CreateAdminClient(ScaleServer server) =>
-        new()
-        {
-            BaseAddress = server.Process.AdminUrl,
-            DefaultRequestHeaders = { Authorization = new("Bearer", AdminToken) },
-        };
-
     /// <summary>Starts a cluster that stores its data on local disks.</summary>
     /// <param name="code">The <c>storage.code</c>, or null for the default.</param>
     public async Task<ScaleServer[]> StartClusterAsync(
         int count,
         CancellationToken cancellationToken,
-        string? code = null
+        string? code = null,
+        NodeHost[]? hosts = null
     )
     {
+        hosts ??= [.. Enumerable.Repeat(NodeHost.Loopback, count)];
         var first = FreePorts.Find(count * PortsPerNode);
         var peers = Enumerable
             .Range(0, count)
             .Select(i => new
             {
                 id = FormattableString.Invariant($"n{i}"),
-                addr = FormattableString.Invariant($"127.0.0.1:{first + (i * PortsPerNode)}"),
+                addr = FormattableString.Invariant($"{hosts[i].Address}:{first + (i * PortsPerNode)}"),
             })
             .ToArray();
-        var nodes = await Task.WhenAll(
-            peers.Select(peer =>
+        var nodes = await Task.WhenAll(peers.Zip(hosts, (peer, host) =>
             {
                 var cluster = new
                 {
                     enabled = true,
                     node_id = peer.id,
-                    bind_addr = "127.0.0.1",
+                    bind_addr = host.Address,
                     secret = new string('c', 64),
                     peers,
                 };
                 return StartAsync(
                     tested,
                     code is null ? new { cluster } : new { cluster, storage = new { code } },
-                    cancellationToken
+                    cancellationToken,
+                    host: host
                 );
-            })
-        );
+            }));
         nodes[0].CreateBucket();
         return nodes;
     }
@@ -277,51 +271,12 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
                 )
             )
         );
-        await WaitUntilHealthyAsync(nodes[0], cancellationToken);
+        await AdminApi.WaitUntilHealthyAsync(nodes[0], cancellationToken);
         nodes[0].CreateBucket();
         return nodes;
     }
 
     public static string NodeId(int index) => FormattableString.Invariant($"n{index:d2}");
-
-    public static async Task WaitUntilHealthyAsync(ScaleServer node, CancellationToken cancellationToken)
-    {
-        using var http = CreateAdminClient(node);
-        for (var clock = Stopwatch.StartNew(); ; await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken))
-        {
-            using var response = await http.GetAsync(
-                new Uri("/admin/cluster/status", UriKind.Relative),
-                cancellationToken
-            );
-            var status = JsonNode.Parse(await response.Content.ReadAsStringAsync(cancellationToken))!;
-            if ((bool?)status["is_degraded"] == false)
-            {
-                return;
-            }
-
-            if (clock.Elapsed > HealthTimeout)
-            {
-                throw new LoadException($"The cluster did not become healthy: {status["problems"] ?? status}");
-            }
-        }
-    }
-
-    /// <summary>Gives the bucket a quota that the benchmark cannot reach.</summary>
-    public static async Task SetQuotaAsync(ScaleServer server, CancellationToken cancellationToken)
-    {
-        using var http = CreateAdminClient(server);
-        using var response = await http.PutAsJsonAsync(
-            new Uri(server.Process.AdminUrl!, $"/admin/buckets/{Bucket}/quota"),
-            new { max_bytes = 1L << 40, max_objects = 100_000_000 },
-            cancellationToken
-        );
-        if (!response.IsSuccessStatusCode)
-        {
-            throw new LoadException(
-                $"Failed to set a quota: {await response.Content.ReadAsStringAsync(cancellationToken)}"
-            );
-        }
-    }
 
     public async ValueTask DisposeAsync()
     {
@@ -351,9 +306,11 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
         string program,
         object configuration,
         CancellationToken cancellationToken,
-        bool isTiered = true
+        bool isTiered = true,
+        NodeHost? host = null
     )
     {
+        host ??= NodeHost.Loopback;
         var home = Directory
             .CreateDirectory(
                 Path.Combine(_directory, Interlocked.Increment(ref _started).ToString(CultureInfo.InvariantCulture))
@@ -362,11 +319,22 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
         var document = JsonSerializer.SerializeToNode(configuration)!;
         document["server"] = new JsonObject
         {
-            ["host"] = "127.0.0.1",
+            ["host"] = host.Address,
             ["port"] = 0,
             ["admin_port"] = 0,
-            ["admin_token"] = AdminToken,
+            ["admin_token"] = AdminApi.Token,
         };
+        if (Certificate is not null)
+        {
+            document["server"]!["tls"] = new JsonObject
+            {
+                ["cert"] = Certificate.CertificateFile,
+                ["key"] = Certificate.KeyFile,
+            };
+        }
+
+        // The default credentials work only on loopback.
+        document["auth"] = new JsonObject { ["access_key"] = AccessKey, ["secret_key"] = SecretKey };
         document["logging"] = new JsonObject { ["level"] = "warn", ["access_log"] = false };
 
         // JSON is valid YAML.
@@ -390,9 +358,10 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
             variables["DOTNET_TieredCompilation"] = "0";
         }
 
+        var command = host.Wrap([program, "serve", "--config", file, "--data", Path.Combine(home, "data")]);
         var process = await ChildServer.StartAsync(
-            program,
-            ["serve", "--config", file, "--data", Path.Combine(home, "data")],
+            command[0],
+            command[1..],
             variables,
             Path.Combine(home, "ready.json"),
             cancellationToken
@@ -402,9 +371,7 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
             _processes.Add(process);
         }
 
-        return new ScaleServer(process, new S3Endpoint(process.Url, AccessKey, SecretKey, Region, Bucket))
-        {
-            Data = Path.Combine(home, "data"),
-        };
+        var endpoint = new S3Endpoint(process.Url, AccessKey, SecretKey, Region, Bucket) { Trust = Certificate?.Trust };
+        return new ScaleServer(process, endpoint) { Host = host, Data = Path.Combine(home, "data") };
     }
 }

@@ -114,10 +114,10 @@ internal static class PoolScenarios
             objects += missing;
         }
 
-        await Deployment.WaitUntilHealthyAsync(nodes[0], run.Cancellation);
+        await AdminApi.WaitUntilHealthyAsync(nodes[0], run.Cancellation);
         var before = nodes[..^1].Sum(CountShards);
         nodes[^1].Process.Kill();
-        using var admin = Deployment.CreateAdminClient(nodes[0]);
+        using var admin = AdminApi.CreateClient(nodes[0]);
         using var removal = await admin.DeleteAsync(
             new Uri($"/admin/cluster/nodes/{Deployment.NodeId(count - 1)}?force=true", UriKind.Relative),
             run.Cancellation
@@ -155,7 +155,7 @@ internal static class PoolScenarios
         run.Note(
             $"{count} nodes: rebuilt {shards - before} shards in {advancedAt.TotalSeconds:n1} s, the first after {firstAt?.TotalSeconds:n1} s"
         );
-        await Deployment.WaitUntilHealthyAsync(nodes[0], run.Cancellation);
+        await AdminApi.WaitUntilHealthyAsync(nodes[0], run.Cancellation);
         return result;
     }
 
@@ -186,7 +186,7 @@ internal static class PoolScenarios
         );
 
         // A cluster that has fallen apart would be quiet too.
-        await Deployment.WaitUntilHealthyAsync(nodes[0], run.Cancellation);
+        await AdminApi.WaitUntilHealthyAsync(nodes[0], run.Cancellation);
         return result;
     }
 

@@ -20,7 +20,7 @@ internal static class ThroughputScenarios
     {
         await using var deployment = new Deployment(run.Settings.Program, run.Settings.Delay);
         var limited = await deployment.StartSharedAsync("limited", 3, run.Cancellation);
-        await Deployment.SetQuotaAsync(limited[0], run.Cancellation);
+        await AdminApi.SetQuotaAsync(limited[0], run.Cancellation);
         var results = await run.CompareAsync(
             ("no quota", await deployment.StartSharedAsync("unlimited", 3, run.Cancellation)),
             ("quota", limited)

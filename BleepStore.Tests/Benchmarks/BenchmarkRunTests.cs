@@ -180,14 +180,16 @@ public sealed class BenchmarkRunTests
             .ShouldBe(5);
     }
 
-    [Fact]
+    [Theory]
+    [InlineData("single", "--minio-only")]
+    [InlineData("pool", "--secure")]
     [Part(Parts.LongClusters)]
-    public async Task The_job_comparison_prints_a_ratio_for_each_job()
+    public async Task The_job_comparison_prints_a_ratio_for_each_job(string mode, string option)
     {
         TestRequirement.Program("minio", "conda-forge's minio-server");
         TestRequirement.Program("s5cmd", "conda-forge's s5cmd");
         var result = await ToolProcess.RunAsync(
-            Command("jobs", "single", "--minio-only", "--files", "20", "--large-size", "2MiB", "--rounds", "2"),
+            Command("jobs", mode, option, "--files", "20", "--large-size", "2MiB", "--rounds", "2"),
             Token
         );
 
@@ -197,7 +199,10 @@ public sealed class BenchmarkRunTests
                 [
                     "Upload 20 mixed files, first after startup",
                     "Upload 20 mixed files",
+                    "Sync them without changes",
                     "Download them",
+                    "Rename them",
+                    "Delete them",
                     "Upload 2 MiB",
                     "Download it",
                     "Download it with a cold cache",
@@ -205,7 +210,29 @@ public sealed class BenchmarkRunTests
                 ]
         )
         {
-            result.StandardOutput.ShouldMatch($@"\| {job} \|[^|]+\|[^|]+\| \d+\.\d\d \|");
+            result.StandardOutput.ShouldMatch($@"\| {job} \|[^|]+\|[^|]+\| \d+\.\d\d( × MinIO)? \|");
+        }
+    }
+
+    [Fact]
+    [Part(Parts.LongClusters)]
+    public async Task No_job_is_faster_than_its_limited_link()
+    {
+        TestRequirement.Program("minio", "conda-forge's minio-server");
+        TestRequirement.Program("s5cmd", "conda-forge's s5cmd");
+        TestRequirement.Program("tc", "iproute2");
+        var arguments = "jobs cluster --minio-only --links 40 40 40 --files 20 --large-size 3MiB --rounds 1";
+        var result = await ToolProcess.RunAsync(Command(arguments.Split(' ')), Token);
+
+        result.ExitCode.ShouldBe(0, result.Describe());
+        result.StandardOutput.ShouldContain("| Download it through all nodes |");
+        var row = result
+            .StandardOutput.Split('\n')
+            .Single(line => line.StartsWith("| Download it |", StringComparison.Ordinal));
+        foreach (var cell in row.Split('|')[2..4].Select(cell => cell.Split('(', ')')))
+        {
+            double.Parse(cell[0], CultureInfo.InvariantCulture).ShouldBeGreaterThan(0.55, row);
+            int.Parse(cell[1], CultureInfo.InvariantCulture).ShouldBeGreaterThanOrEqualTo(3, row);
         }
     }
 
