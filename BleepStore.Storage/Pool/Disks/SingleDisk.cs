@@ -36,7 +36,21 @@ internal sealed class SingleDisk(LocalObjectStorage storage, StorageRoot root, D
 
     public bool IsDurable => storage.IsDurable;
 
-    public long? FreeBytes => storage.FreeBytes;
+    public long? FreeBytes
+    {
+        get
+        {
+            try
+            {
+                return storage.FreeBytes;
+            }
+            catch (IOException)
+            {
+                RequirePresent();
+                throw;
+            }
+        }
+    }
 
     private bool IsHung => health.Silence >= DiskHealth.StallSeconds;
 
@@ -52,7 +66,7 @@ internal sealed class SingleDisk(LocalObjectStorage storage, StorageRoot root, D
         {
             return await ConfirmAsync(await storage.WriteAsync(address, content, length, cancellationToken));
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (IOException)
         {
             await root.Calls.RunAsync(RequirePresent);
             throw;

@@ -147,6 +147,7 @@ public sealed class SingleDiskTests : IAsyncDisposable
         Directory.Move(Root, Root + ".away");
 
         await Should.ThrowAsync<StorageUnavailableException>(() => _disk.OpenAsync(absent, 0, Length, Token).AsTask());
+        Should.Throw<StorageUnavailableException>(() => _disk.FreeBytes).Message.ShouldContain("mounted");
     }
 
     [Theory]
