@@ -223,9 +223,10 @@ internal sealed class StatusCommand(CommandBuilder cli)
         }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {
+            var reason = TerminalText.Escape(reported.FirstOrDefault() ?? "");
             throw new CommandException(
                 ExitCodes.Failure,
-                $"It did not become safe to restart a server within {Durations.Format(timeout)}. {TerminalText.Escape(reported.FirstOrDefault() ?? "")}".TrimEnd(),
+                $"It did not become safe to restart a server within {Durations.Format(timeout)}. {reason}".TrimEnd(),
                 e
             );
         }
