@@ -136,8 +136,7 @@ public sealed class RunningImageTests(ReleaseBuild release, PodmanHost host) : I
         await WithMinioAsync([.. Curl(credentials, Published + "/photos"), "--request", "PUT"]);
         await WithMinioAsync([.. Curl(credentials, Published + "/photos/a"), "--upload-file", "content"]);
 
-        ComposeGuide.Steps[0].ShouldBe(["up", "--wait", "minio"]);
-        await UpAsync(compose, "moved-minio-1");
+        await Task.WhenAll(host.RunAsync([.. compose, .. ComposeGuide.Steps[0]]), CheckHealthAsync());
         foreach (var step in ComposeGuide.Steps[1..])
             await host.RunAsync([.. compose, .. step]);
 
@@ -146,6 +145,13 @@ public sealed class RunningImageTests(ReleaseBuild release, PodmanHost host) : I
         (await WithMinioAsync(Curl(credentials, Published + "/photos/a"))).ShouldBe(Content);
 
         Task<string> WithMinioAsync(string[] curl) => host.RunAsync(["bash", "-ec", CurlWithMinio, volume, .. curl]);
+
+        // Without systemd, podman does not schedule the check for which the first step waits.
+        async Task CheckHealthAsync()
+        {
+            await host.UntilAsync("moved-minio-1", "curl", "--fail", Published + "/readyz");
+            await host.RunAsync("podman", "healthcheck", "run", "moved-minio-1");
+        }
     }
 
     [Fact]
