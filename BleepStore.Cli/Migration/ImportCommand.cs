@@ -176,6 +176,11 @@ internal sealed class ImportCommand(CommandBuilder cli)
             );
         }
 
+        foreach (var (subject, reason) in drives?.Omissions.List() ?? [])
+        {
+            progress.Report(ImportCount.Failed, "incomplete", subject, reason);
+        }
+
         if (drives?.FindChange() is { } change)
         {
             progress.Report(ImportCount.Failed, "incomplete", "the drives", change);

@@ -8,6 +8,7 @@ internal sealed class Drive(string root, Action<string> warn)
 {
     public const string SystemBucket = ".minio.sys";
 
+    private const string HealingPath = SystemBucket + "/buckets/.healing.bin";
     private const string LegacyMetadata = "xl.json";
     private const string PartPrefix = "part.";
     private const FileAttributes Absent = (FileAttributes)(-1);
@@ -19,7 +20,6 @@ internal sealed class Drive(string root, Action<string> warn)
     };
 
     private bool _hasFault;
-    private bool _hasForeignFile;
 
     public string Root => root;
 
@@ -48,6 +48,27 @@ internal sealed class Drive(string root, Action<string> warn)
     public FileStream OpenRead(string path) =>
         new(Path.Join(root, path), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
 
+    /// <summary>Whether MinIO had not finished refilling a replaced drive. Older releases then delete their record, and newer ones mark it.</summary>
+    public bool IsHealing()
+    {
+        try
+        {
+            if (Find(HealingPath) is not { } file)
+            {
+                return false;
+            }
+
+            using var stream = file.Length > 0 ? OpenRead(HealingPath) : Stream.Null;
+            var progress = new MessagePackReader(stream).Read<MessagePackMap>();
+            return progress.Fields.GetValueOrDefault("Finished") is not true;
+        }
+        catch (Exception e) when (IsFault(e))
+        {
+            ReportFault(HealingPath, e);
+            return true;
+        }
+    }
+
     /// <summary>Returns the metadata in an object's directory and its modification time, or null if there is no such object.</summary>
     public (XlMeta Metadata, DateTime WrittenAt)? FindMetadata(string directory)
     {
@@ -58,7 +79,7 @@ internal sealed class Drive(string root, Action<string> warn)
             return (XlMeta.Read(stream), file.LastWriteTimeUtc);
         }
 
-        if (!Scan(directory, subdirectories: null))
+        if (!Scan(directory, subdirectories: null, onPlainFile: null))
         {
             return null;
         }
@@ -71,7 +92,8 @@ internal sealed class Drive(string root, Action<string> warn)
     }
 
     /// <summary>Collects the names of a directory's subdirectories. Returns true if it holds an object, or the remains of one.</summary>
-    public bool Scan(string directory, HashSet<string>? subdirectories)
+    /// <param name="onPlainFile">Receives the path of each file in a bucket that is not part of an object.</param>
+    public bool Scan(string directory, HashSet<string>? subdirectories, Action<string>? onPlainFile)
     {
         if (Find(directory) is not { } found)
         {
@@ -117,9 +139,9 @@ internal sealed class Drive(string root, Action<string> warn)
                 // It may lead to a bucket or folder on a disk that is not mounted here.
                 subdirectories?.Add(name);
             }
-            else if (!isSystem && name != "xl.meta.bkp" && !Interlocked.Exchange(ref _hasForeignFile, true))
+            else if (!isSystem && !IsHousekeeping(name))
             {
-                warn($"Files that are not MinIO objects are ignored, such as {Path.Join(found.FullName, name)}.");
+                onPlainFile?.Invoke(Path.Join(found.FullName, name));
             }
         }
 
@@ -141,6 +163,11 @@ internal sealed class Drive(string root, Action<string> warn)
 
         return fault;
     }
+
+    // MinIO and file managers leave these behind.
+    private static bool IsHousekeeping(string name) =>
+        name is "xl.meta.bkp" or ".DS_Store" or "Thumbs.db" or "desktop.ini"
+        || name.StartsWith("._", StringComparison.Ordinal);
 
     private static bool IsBrokenLink(string path) =>
         File.ResolveLinkTarget(path, returnFinalTarget: true) is { Exists: false };

@@ -27,6 +27,11 @@ internal static class DriveIdentities
     /// <exception cref="InvalidDataException">A file cannot be read. It might hold a Deny, so the others are not returned either.</exception>
     public static string Read(MinioDrives drives, CancellationToken cancellationToken)
     {
+        if (drives.Omissions.List() is [var omission, ..])
+        {
+            throw new InvalidDataException(omission.Reason);
+        }
+
         if (Find(drives, Root + "format.json", file => file)?["version"]?.ToJsonString() != "1")
         {
             throw new InvalidDataException(

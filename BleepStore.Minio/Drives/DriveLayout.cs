@@ -64,6 +64,11 @@ internal sealed record DriveLayout(Guid DeploymentId, int PoolCount, ErasureSet[
                 warn(state);
             }
 
+            foreach (var drive in set.Healing)
+            {
+                warn($"The drive {drive.Root} has an unfinished healing record, so it may lack objects.");
+            }
+
             yield return set;
         }
     }

@@ -21,8 +21,14 @@ internal static class KeyWalk
     }
 
     /// <summary>Lists each key that any drive has, and each directory that cannot be listed, with the reason.</summary>
+    /// <param name="onPlainFile">Receives the path of each file with the prefix that is not part of an object.</param>
     /// <exception cref="InvalidDataException">A directory above the prefix cannot be listed.</exception>
-    public static IEnumerable<(string Key, string? Problem)> List(ErasureSet[] sets, string bucket, string prefix)
+    public static IEnumerable<(string Key, string? Problem)> List(
+        ErasureSet[] sets,
+        string bucket,
+        string prefix,
+        Action<string> onPlainFile
+    )
     {
         // A depth-first walk would return a/b before a-b.
         var pending = new PriorityQueue<string, string>(KeyOrder.Instance);
@@ -47,13 +53,21 @@ internal static class KeyWalk
             }
         }
 
+        void NotePlainFile(string parent, string path)
+        {
+            if ((parent + Path.GetFileName(path)).StartsWith(prefix, StringComparison.Ordinal))
+            {
+                onPlainFile(path);
+            }
+        }
+
         bool Visit(string parent)
         {
             var names = new HashSet<string>(StringComparer.Ordinal);
             var isObject = false;
             foreach (var set in sets)
             {
-                isObject |= set.Scan($"{bucket}/{parent}"[..^1], names);
+                isObject |= set.Scan($"{bucket}/{parent}"[..^1], names, path => NotePlainFile(parent, path));
             }
 
             foreach (var child in names.Select(name => parent + name))

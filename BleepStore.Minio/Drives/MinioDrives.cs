@@ -5,7 +5,7 @@ namespace BleepStore.Minio.Drives;
 
 /// <summary>
 /// The buckets, versions and configuration files on the drives of a stopped MinIO. Thread-safe. Whatever cannot be read causes an
-/// <see cref="InvalidDataException"/>, or is listed with a <see cref="DriveVersion.Problem"/>.
+/// <see cref="InvalidDataException"/>, is listed with a <see cref="DriveVersion.Problem"/>, or is added to <see cref="Omissions"/>.
 /// </summary>
 internal sealed class MinioDrives
 {
@@ -22,11 +22,11 @@ internal sealed class MinioDrives
     private readonly DriveLayout _layout;
     private readonly Dictionary<string, DateTime?> _watched;
 
-    private MinioDrives(DriveLayout layout, StaticKey key, Action<string> warn)
+    private MinioDrives(DriveLayout layout, StaticKey key)
     {
         _layout = layout;
         Key = key;
-        Warn = warn;
+        Buckets = new DriveBuckets(this, layout.Sets);
         _watched = Roots
             .SelectMany(root => WatchedPaths.Select(path => Path.Join(root, path)))
             .ToDictionary(path => path, Drive.FindWriteTime);
@@ -36,7 +36,9 @@ internal sealed class MinioDrives
 
     public StaticKey Key { get; }
 
-    public Action<string> Warn { get; }
+    public DriveBuckets Buckets { get; }
+
+    public Omissions Omissions { get; } = new();
 
     private IEnumerable<string> Roots => _layout.Sets.SelectMany(set => set.Present).Select(drive => drive.Root);
 
@@ -45,35 +47,30 @@ internal sealed class MinioDrives
     public static MinioDrives Open(IEnumerable<string> patterns, StaticKey key, Action<string> warn)
     {
         var layout = DriveLayout.Read(DrivePaths.Expand(patterns), warn);
-        var drives = new MinioDrives(layout, key, warn);
-        if (!layout.IsSingleDrive)
+        var drives = new MinioDrives(layout, key);
+        foreach (var set in layout.Sets.Where(set => !set.IsComplete))
         {
-            PoolCheck.Run(drives, layout.PoolCount, warn);
+            drives.Omissions.Add(
+                set.Name,
+                $"More than half of the {set.Size} drives in an erasure set are missing or healing, so objects may be on none of the others. "
+                    + "Add the missing drives to --from, or let MinIO finish healing."
+            );
         }
 
-        drives.RequireKey("config/config.json");
-        drives.RequireKey("config/iam/format.json");
+        if (!layout.IsSingleDrive)
+        {
+            PoolCheck.Run(drives, layout.PoolCount);
+        }
+
+        drives.RequireKey("config/config.json", warn);
+        drives.RequireKey("config/iam/format.json", warn);
         return drives;
     }
-
-    public List<string> ListBuckets()
-    {
-        var names = new HashSet<string>(StringComparer.Ordinal);
-        Array.ForEach(_layout.Sets, set => set.Scan("", names));
-        return [.. names.Where(HasBucket).Order(StringComparer.Ordinal)];
-    }
-
-    /// <summary>Directories whose names cannot be buckets, such as <c>lost+found</c>, do not count.</summary>
-    public bool HasBucket(string name) =>
-        name.Length >= 3
-        && char.IsAsciiLetterOrDigit(name[0])
-        && name.All(character => char.IsAsciiLetterOrDigit(character) || character is '.' or '-' or '_' or ':')
-        && _layout.Sets.Any(set => set.MayHave(name));
 
     /// <summary>Lists keys in S3's order, each with its versions.</summary>
     public IEnumerable<(string Key, List<DriveVersion> Versions)> List(string bucket, string prefix)
     {
-        foreach (var (key, problem) in KeyWalk.List(_layout.Sets, bucket, prefix))
+        foreach (var (key, problem) in KeyWalk.List(_layout.Sets, bucket, prefix, OmitPlainFile))
         {
             var versions = ReadVersions(bucket, key);
             if (problem is not null && versions.TrueForAll(version => version.Problem is null))
@@ -87,6 +84,12 @@ internal sealed class MinioDrives
                 yield return (key, versions);
             }
         }
+
+        void OmitPlainFile(string path) =>
+            Omissions.Add(
+                $"bucket {bucket}: plain files",
+                $"Files that are not MinIO objects are not imported, such as {path}. Move them off the drive, and upload those that you need."
+            );
     }
 
     /// <summary>Returns a key's versions from all pools, newest first.</summary>
@@ -142,7 +145,7 @@ internal sealed class MinioDrives
         return newer with { Problem = newer.Problem ?? older.Problem ?? conflict };
     }
 
-    private void RequireKey(string name)
+    private void RequireKey(string name, Action<string> warn)
     {
         var isIntact = false;
         try
@@ -156,7 +159,7 @@ internal sealed class MinioDrives
         catch (InvalidDataException e) when (!isIntact)
         {
             // Objects do not depend on the file, and each encrypted one tests the key again.
-            Warn(e.Message);
+            warn(e.Message);
         }
     }
 

@@ -8,11 +8,14 @@ internal static class PoolCheck
 {
     /// <summary>Compares the number of pools that were passed with MinIO's own list.</summary>
     /// <exception cref="InvalidDataException">The drives cannot be imported.</exception>
-    public static void Run(MinioDrives drives, int poolCount, Action<string> warn)
+    public static void Run(MinioDrives drives, int poolCount)
     {
         if (drives.FindMap("pool.bin")?.List<MessagePackMap>("pls") is not { } pools)
         {
-            warn("The drives have no list of pools (pool.bin), so a missing pool cannot be detected.");
+            drives.Omissions.Add(
+                "the pools",
+                "The drives have no list of pools (pool.bin), so a pool may be missing. MinIO writes the list when it starts."
+            );
             return;
         }
 

@@ -6,10 +6,13 @@ using System.Xml.Linq;
 namespace BleepStore.Minio.Drives.Responses;
 
 /// <summary>Answers the S3 requests of an import from MinIO's drives, as MinIO would. It opens no connection.</summary>
-internal sealed class DriveHandler(MinioDrives drives) : HttpMessageHandler
+internal sealed class DriveHandler(MinioDrives drives, VersionCache cache) : HttpMessageHandler
 {
-    private readonly ListingResponses _listings = new(drives);
-    private readonly ObjectResponses _objects = new(drives);
+    private readonly ListingResponses _listings = new(drives, cache);
+    private readonly ObjectResponses _objects = new(drives, cache);
+
+    public DriveHandler(MinioDrives drives)
+        : this(drives, new VersionCache(drives)) { }
 
     public Guid DeploymentId => drives.DeploymentId;
 
@@ -43,7 +46,7 @@ internal sealed class DriveHandler(MinioDrives drives) : HttpMessageHandler
         {
             [""] => ListBuckets(),
             [var bucket, var key] => _objects.Get(bucket, key, query, request),
-            [var bucket] when drives.HasBucket(bucket) => (query["versions"] ?? query["list-type"]) is null
+            [var bucket] when drives.Buckets.TryOpen(bucket) => (query["versions"] ?? query["list-type"]) is null
                 ? SettingResponses.Get(drives, bucket, query.AllKeys.FirstOrDefault() ?? "")
                 : _listings.List(bucket, query),
             _ => DriveResponse.Error(HttpStatusCode.NotFound, "NoSuchBucket", "The drives have no such bucket."),
@@ -52,7 +55,7 @@ internal sealed class DriveHandler(MinioDrives drives) : HttpMessageHandler
 
     private HttpResponseMessage ListBuckets()
     {
-        var buckets = drives.ListBuckets().Select(name => new XElement("Bucket", new XElement("Name", name)));
+        var buckets = drives.Buckets.List().Select(name => new XElement("Bucket", new XElement("Name", name)));
         return DriveResponse.Xml(new XElement("ListAllMyBucketsResult", new XElement("Buckets", buckets)));
     }
 }

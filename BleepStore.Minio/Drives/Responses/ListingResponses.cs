@@ -7,7 +7,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Minio.Drives.Responses;
 
 /// <summary>Answers ListObjectsV2 and ListObjectVersions. A page ends between two keys, and includes unreadable versions.</summary>
-internal sealed class ListingResponses(MinioDrives drives)
+internal sealed class ListingResponses(MinioDrives drives, VersionCache cache)
 {
     // Each key costs several seeks on every drive, and a page must not take long enough to look like a stalled request.
     private const int MaxEntries = 100;
@@ -31,6 +31,7 @@ internal sealed class ListingResponses(MinioDrives drives)
         while (entries.Count < limit && cursor.Keys.MoveNext())
         {
             var (key, versions) = cursor.Keys.Current;
+            cache.AddListed(bucket, key, versions);
             var listed = isVersioned ? versions : ObjectResponses.WithoutVersioning(versions);
             entries.AddRange(listed.Select((version, index) => Describe(key, version, index == 0, isVersioned)));
         }

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Collections.Specialized;
 using System.Globalization;
 using System.Net;
@@ -9,14 +8,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Minio.Drives.Responses;
 
 /// <summary>Answers GetObject, HeadObject and GetObjectTagging.</summary>
-internal sealed class ObjectResponses(MinioDrives drives)
+internal sealed class ObjectResponses(MinioDrives drives, VersionCache cache)
 {
-    // One file describes all versions and parts of a key, so parsing it for each of them would take quadratic time.
-    private const int MinCachedItems = 8;
-    private const int MaxCachedKeys = 64;
-
-    private readonly ConcurrentDictionary<(string Bucket, string Key), List<DriveVersion>> _histories = new();
-
     /// <summary>Returns the object that a key has in a bucket without versioning, if any.</summary>
     public static List<DriveVersion> WithoutVersioning(List<DriveVersion> versions) =>
         versions.TrueForAll(version => version.Metadata.Id == ObjectRecord.NullVersion)
@@ -31,7 +24,7 @@ internal sealed class ObjectResponses(MinioDrives drives)
 
     public HttpResponseMessage Get(string bucket, string key, NameValueCollection query, HttpRequestMessage request)
     {
-        var versions = ReadVersions(bucket, key);
+        var versions = cache.Read(bucket, key);
         var version = query["versionId"] is { } id
             ? versions.Find(other => other.Metadata.Id == id) ?? versions.Find(other => other.Holders.Count == 0)
             : WithoutVersioning(versions).FirstOrDefault();
@@ -135,26 +128,5 @@ internal sealed class ObjectResponses(MinioDrives drives)
 
         var last = Math.Min(range.To ?? long.MaxValue, data.Size - 1);
         return range.From is { } first && first <= last ? (first, last - first + 1) : null;
-    }
-
-    private List<DriveVersion> ReadVersions(string bucket, string key)
-    {
-        if (_histories.TryGetValue((bucket, key), out var versions))
-        {
-            return versions;
-        }
-
-        versions = drives.ReadVersions(bucket, key);
-        if (versions.Sum(version => version.Metadata.Layout?.Parts.Length ?? 1) >= MinCachedItems)
-        {
-            if (_histories.Count >= MaxCachedKeys)
-            {
-                _histories.Clear();
-            }
-
-            _histories[(bucket, key)] = versions;
-        }
-
-        return versions;
     }
 }

@@ -23,14 +23,6 @@ internal static class SettingResponses
     public static HttpResponseMessage Get(MinioDrives drives, string bucket, string subresource)
     {
         var settings = Fields.TryGetValue(subresource, out var field) ? Read(drives, bucket) : null;
-        if (settings is null && subresource == "policy")
-        {
-            // A bucket that was created with mkdir has no file, but neither has an incomplete copy of a drive.
-            drives.Warn(
-                $"The bucket {bucket} has no settings in {Drive.SystemBucket}/buckets, so it gets no policy or rules."
-            );
-        }
-
         var stored = settings?.Find<byte[]>(field!);
         var document = Encoding.UTF8.GetString(stored ?? []);
         return DriveResponse.Text(
@@ -47,7 +39,7 @@ internal static class SettingResponses
 
     private static MessagePackMap? Read(MinioDrives drives, string bucket)
     {
-        var settings = drives.FindMap($"buckets/{bucket}/.metadata.bin");
+        var settings = drives.Buckets.FindSettings(bucket);
         return settings?.Fields.FirstOrDefault(pair => IsUnsupported(pair.Key, pair.Value)).Key is { } name
             ? throw new InvalidDataException(
                 $"The bucket has the unsupported setting {name}. Import it from the running MinIO."

@@ -7,7 +7,10 @@ public sealed class DamagedDriveTests
 {
     private const string Tagged = "files/headers";
 
-    /// <summary>A drive is current (.), missing (m), has other tags (t), lacks the object (x), or has corrupt metadata (c) or data (d).</summary>
+    /// <summary>
+    /// A drive is current (.), missing (m), has other tags (t), lacks the object (x), lacks it while healing (h), or has corrupt metadata (c) or
+    /// data (d).
+    /// </summary>
     [Fact]
     public void The_drives_vote_on_each_version()
     {
@@ -17,19 +20,21 @@ public sealed class DamagedDriveTests
             .Select(drive => sample.PathOf(drive, Tagged + "/xl.meta"))
             .ToDictionary(path => path, File.ReadAllBytes);
 
-        foreach (var states in "mm.. m.m. m..m .mm. .m.m ..mm t... tm.. x... xm.. cc.. dd.. ..dd c.d.".Split(' '))
+        foreach (
+            var states in "mm.. m.m. m..m .mm. .m.m ..mm t... tm.. x... xm.. cc.. dd.. ..dd c.d. hh.. hx..".Split(' ')
+        )
         {
             var drives = Arrange(states);
             sample.ShouldRead(drives, Tagged);
             SampleDrives.OpenObject(drives, Tagged).Tags.ShouldBe("a%20b=c%2Bd&e=", states);
         }
 
-        foreach (var states in ".xxx .xxm cxxx xxmm".Split(' '))
+        foreach (var states in ".xxx cxxx xxmm xxhh".Split(' '))
         {
             Arrange(states).List("files", "headers").ShouldBeEmpty(states);
         }
 
-        foreach (var states in "tt.. xx.. t.mm x.mm ccc. cccc ccxx cxmm ddd. dmm.".Split(' '))
+        foreach (var states in "tt.. xx.. t.mm x.mm ccc. cccc ccxx cxmm ddd. dmm. .xxm .xxh .hhm .hhh cxhh".Split(' '))
         {
             var drives = Arrange(states);
             drives.List("files", "headers").ShouldHaveSingleItem(states);
@@ -41,9 +46,10 @@ public sealed class DamagedDriveTests
             foreach (var (index, (path, bytes)) in files.Index())
             {
                 File.WriteAllBytes(path, bytes);
+                sample.SetHealing(index + 1, states[index] == 'h' ? SampleDrives.Healing : SampleDrives.Healed);
                 if (states[index] == 't')
                     sample.Edit(index + 1, Tagged, "a%20b", "stale");
-                else if (states[index] == 'x')
+                else if (states[index] is 'x' or 'h')
                     File.Delete(path);
                 else if (states[index] is 'c' or 'd')
                     sample.Flip(index + 1, Tagged, states[index] == 'c' ? 40 : ^1);
@@ -75,14 +81,12 @@ public sealed class DamagedDriveTests
         using var sample = new SampleDrives("2025-encrypted");
         File.Delete(sample.PathOf(1, "more/s3/full/xl.meta"));
         File.Move(sample.PathOf(1, "more/s3/crc/xl.meta"), sample.PathOf(1, "more/s3/crc/xl.json"));
-        File.WriteAllText(sample.PathOf(1, "more/copied.txt"), "text");
 
         var problems = sample.Open().List("more", "s3/").Select(entry => entry.Versions.Single().Problem!).ToList();
 
         problems.Count.ShouldBe(2);
         problems[0].ShouldContain("xl.json");
         problems[1].ShouldContain("xl.meta is missing");
-        sample.Warnings[0].ShouldContain("copied.txt");
     }
 
     [Fact]
@@ -96,7 +100,7 @@ public sealed class DamagedDriveTests
 
         var drives = sample.Open();
 
-        drives.ListBuckets().ShouldContain("moved");
+        drives.Buckets.List().ShouldContain("moved");
         Should.Throw<InvalidDataException>(() => drives.List("moved", "").ToList()).Message.ShouldContain(unmounted);
         var folder = drives.List("more", "moved").Single().Versions.Single();
         folder.Problem.ShouldNotBeNull().ShouldContain(unmounted);

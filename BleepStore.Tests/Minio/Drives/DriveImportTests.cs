@@ -57,11 +57,13 @@ public sealed class DriveImportTests
         }
 
         var pattern = Path.Join(sample.Root, "d{1...2}");
-        (await SampleDrives.RunAsync(0, target, "", "--from", pattern, "s3://made/a/")).ShouldContain(
+        (await SampleDrives.RunAsync(1, target, "", "--from", pattern, "s3://made/a/")).ShouldContain(
             "missing 2 of its 4 drives"
         );
         (await ImportFixture.ListAsync(target.Client, "made")).ShouldBe(["a/b", "a/part.1"]);
-        (await SampleDrives.RunAsync(0, target, "", "--all", "--from", pattern)).ShouldContain("made has no settings");
+        (await SampleDrives.RunAsync(1, target, "", "--all", "--from", pattern)).ShouldContain(
+            "incomplete: bucket made: settings"
+        );
         (await ImportFixture.ListAsync(target.Client, "made")).ShouldBe(keys);
     }
 
@@ -92,6 +94,31 @@ public sealed class DriveImportTests
         await intact.ImportAsync(0, target, "--all");
         await intact.ImportAsync(0, target, "--all", "--verify");
         await damaged.ImportAsync(1, target, "s3://history", "--verify");
+    }
+
+    [Fact]
+    public async Task Every_kind_of_run_fails_on_incomplete_drives_and_intact_ones_finish_the_import()
+    {
+        using var damaged = new SampleDrives("2025-plain");
+        using var intact = new SampleDrives("2025-plain");
+        await using var target = await SampleDrives.StartTargetAsync();
+        damaged.Delete("history", 1, 2, 3, 4);
+        damaged.Delete(".minio.sys/pool.bin", 1, 2, 3, 4);
+        damaged.Delete(".minio.sys/buckets/files", 1, 2, 3, 4);
+        await File.WriteAllTextAsync(damaged.PathOf(2, "more/p/copied.txt"), "text", Token);
+
+        foreach (var options in (string[])["--all --dry-run", "--all", "--all --verify"])
+        {
+            var output = await damaged.ImportAsync(1, target, options.Split(' '));
+            output.ShouldMatch("bucket history: .*directory is missing");
+            output.ShouldContain("incomplete: the pools");
+            output.ShouldContain("incomplete: bucket files: settings");
+            output.ShouldMatch("incomplete: bucket more: plain files: .*copied.txt");
+            output.ShouldMatch(", 4 (failed|differences)");
+        }
+
+        await intact.ImportAsync(0, target, "--all");
+        await intact.ImportAsync(0, target, "--all", "--verify");
     }
 
     [Fact]

@@ -15,6 +15,10 @@ namespace BleepStore.Tests.Minio.Drives;
 /// <summary>A temporary copy of drives that a real MinIO wrote. See Samples/README.md.</summary>
 internal sealed class SampleDrives : IDisposable
 {
+    // The last field of the MessagePack map in which MinIO 2025 records a drive's healing. MinIO 2023 does not write it.
+    public const string Healing = "\u0081\u00A8Finished\u00C2";
+    public const string Healed = "\u0081\u00A8Finished\u00C3";
+
     public static readonly string Key =
         "my-key:" + Convert.ToBase64String([.. Enumerable.Range(0, 32).Select(n => (byte)n)]);
 
@@ -93,6 +97,12 @@ internal sealed class SampleDrives : IDisposable
 
     public MinioDrives Open(params string[] paths) =>
         MinioDrives.Open(paths.Length > 0 ? paths : Paths, new StaticKey(Key), Warnings.Add);
+
+    public void Delete(string directory, params int[] drives) =>
+        Array.ForEach(drives, drive => Directory.Delete(PathOf(drive, directory), recursive: true));
+
+    public void SetHealing(int drive, string record) =>
+        File.WriteAllText(PathOf(drive, ".minio.sys/buckets/.healing.bin"), record, Encoding.Latin1);
 
     /// <summary>Replaces text in an object's metadata with text of the same length, and keeps the file valid.</summary>
     public void Edit(int drive, string path, string text, string replacement)
