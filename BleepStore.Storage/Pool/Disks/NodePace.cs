@@ -12,6 +12,7 @@ internal sealed class NodePace(TimeProvider time, Func<IEnumerable<NodePace>> li
 
     public static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
     public static readonly TimeSpan Retention = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan Probation = TimeSpan.FromMinutes(5);
 
     private const int Factor = 3;
     private const int ReadSampleBytes = 4 << 20;
@@ -42,6 +43,9 @@ internal sealed class NodePace(TimeProvider time, Func<IEnumerable<NodePace>> li
 
     public bool IsAvoidedByReads => IsSlow || (ReadRate is > 0 and < FastBytesPerSecond && HasFasterPeer());
 
+    // Under mixed load, a verdict can expire although the node is still slow. One slow period then restores it.
+    private bool IsOnProbation => _slowPeriods >= PersistentPeriods && time.GetElapsedTime(_slowAt) < Probation;
+
     private double ReadRate => IsRecent(Volatile.Read(ref _readAt)) ? Volatile.Read(ref _readRate) : 0;
 
     public void OnWriteStarted() => Interlocked.Increment(ref _writes);
@@ -62,10 +66,10 @@ internal sealed class NodePace(TimeProvider time, Func<IEnumerable<NodePace>> li
             _periodAt = time.GetTimestamp();
             if (_excess > TimeSpan.Zero)
             {
-                _slowPeriods = IsRecent(_slowAt) ? Math.Min(_slowPeriods + 1, PersistentPeriods) : 1;
+                _slowPeriods = IsRecent(_slowAt) || IsOnProbation ? Math.Min(_slowPeriods + 1, PersistentPeriods) : 1;
                 Volatile.Write(ref _slowAt, _periodAt);
             }
-            else if (!IsSlow)
+            else if (!IsSlow && !IsOnProbation)
             {
                 // A slow node is spared most of the load, so its quick writes do not prove that it has recovered.
                 _slowPeriods = 0;

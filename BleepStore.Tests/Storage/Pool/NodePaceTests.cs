@@ -48,6 +48,20 @@ public sealed class NodePaceTests
         _pace.IsSlow.ShouldBeFalse();
     }
 
+    [Theory]
+    [InlineData(70, true)]
+    [InlineData(300, false)]
+    public void A_node_that_is_soon_slow_again_is_named_at_once(int quickPeriods, bool isNamed)
+    {
+        Compare(NodePace.PersistentPeriods, 2, 800, 80);
+        Compare(quickPeriods, 2, 80, 80);
+        _pace.IsSlow.ShouldBeFalse();
+
+        Compare(1, 2, 800, 80);
+
+        _pace.IsPersistentlySlow.ShouldBe(isNamed);
+    }
+
     [Fact]
     public void Reads_avoid_a_node_only_while_another_is_known_to_be_faster()
     {
