@@ -52,10 +52,14 @@ internal sealed record S3Access(string? EndpointUrl, string? Region, AWSCredenti
 
     /// <summary>Creates a client without sending a request.</summary>
     /// <param name="usePathStyle">Null to use path-style addressing for every server except AWS.</param>
+    /// <param name="bufferBytes">The most bytes of a body to send at once, or null for the default.</param>
     /// <exception cref="BackupTargetException">There are no credentials, or the endpoint or region is invalid.</exception>
-    public AmazonS3Client Connect(TimeSpan timeout, int retries, bool? usePathStyle = null)
+    public AmazonS3Client Connect(TimeSpan timeout, int retries, bool? usePathStyle = null, int? bufferBytes = null)
     {
-        return new AmazonS3Client(GetCredentials("S3"), ConfigurationOf(timeout, retries, usePathStyle));
+        var credentials = GetCredentials("S3");
+        var configuration = ConfigurationOf(timeout, retries, usePathStyle);
+        configuration.BufferSize = bufferBytes ?? configuration.BufferSize;
+        return new AmazonS3Client(credentials, configuration);
     }
 
     /// <summary>Validates the settings and returns the credentials for the SDK.</summary>

@@ -13,6 +13,9 @@ internal sealed class S3Target : IBackupTarget
 {
     public const string Scheme = "s3://";
 
+    // Each chunk costs a system call and a restart of the stall timer, and the SDK's default is 8 KiB.
+    private const int SendBufferBytes = 128 << 10;
+
     private readonly AmazonS3Client _client;
     private readonly S3Requests _requests;
     private readonly S3Uploads _uploads;
@@ -34,7 +37,7 @@ internal sealed class S3Target : IBackupTarget
 
         Name = url.TrimEnd('/');
         Line = line ?? new TransferLine(TransferLimits.Command, TimeProvider.System);
-        _client = access.Connect(Timeout.InfiniteTimeSpan, retries: 0);
+        _client = access.Connect(Timeout.InfiniteTimeSpan, retries: 0, bufferBytes: SendBufferBytes);
         _requests = new S3Requests(Line);
         _uploads = new S3Uploads(_client, _bucket, _requests);
     }
