@@ -2,6 +2,7 @@ using System.Globalization;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Values;
+using BleepStore.Provisioning.Store;
 using BleepStore.Storage.Pool.Disks;
 
 namespace BleepStore.Admin.Disks;
@@ -89,7 +90,25 @@ internal sealed record DiskReading(
             options.Metadata.Directory is { } metadata
             && LinuxCalls.Identify(metadata)?.Device is { } device
             && LinuxCalls.Identify(status.Path)?.Device == device;
-        return new DiskReading(status, LinuxCalls.CountInodes(status.Path), isInPool, holdsMetadata);
+        var inodes = KeepIfCounted(LinuxCalls.CountInodes(status.Path), status.Path);
+        return new DiskReading(status, inodes, isInPool, holdsMetadata);
+    }
+
+    /// <summary>Returns null for a FUSE file system without free inodes. Some, such as rclone, always report that and still create files.</summary>
+    /// <param name="mountTable">Replaces the system's table.</param>
+    public static (long Free, long Total)? KeepIfCounted(
+        (long Free, long Total)? inodes,
+        string path,
+        IEnumerable<string>? mountTable = null
+    )
+    {
+        if (inodes is not { Free: 0 })
+        {
+            return inodes;
+        }
+
+        var kind = NetworkFileSystem.FindKind(NetworkFileSystem.Resolve(path), mountTable) ?? "";
+        return kind.StartsWith("fuse", StringComparison.Ordinal) ? null : inodes;
     }
 
     public StatusFinding? FindReadOnly() =>

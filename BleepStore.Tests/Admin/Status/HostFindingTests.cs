@@ -35,6 +35,17 @@ public sealed class HostFindingTests
         $"{finding?.Code}{finding?.Message}".ShouldMatch(expected);
     }
 
+    [Theory]
+    [InlineData("fuse.rclone", 0, false)]
+    [InlineData("fuse.mergerfs", 5, true)]
+    [InlineData("ext4", 0, true)]
+    public void A_FUSE_mount_without_free_inodes_does_not_count_them(string kind, long free, bool isCounted)
+    {
+        string[] mounts = [$"36 25 0:32 / /mnt/disk rw - {kind} source rw"];
+
+        DiskReading.KeepIfCounted((free, 1000), "/mnt/disk", mounts).HasValue.ShouldBe(isCounted);
+    }
+
     [Fact]
     public async Task A_single_disk_has_the_warning_and_the_metrics_of_a_pool()
     {
