@@ -13,8 +13,8 @@ namespace BleepStore.Transfer.Replication;
 /// <summary>Reports the status of replication from the metadata, so that every server of a store gives the same answer.</summary>
 /// <remarks>
 /// A status is not a snapshot. It reads the destination's progress, then the backlog, and then the differences. These fields come from the
-/// progress, and can therefore lag behind a task that the backlog shows as ended: <c>Duplicates</c>, <c>Limitations</c>, <c>LeftOut</c>,
-/// <c>LeftOutReasons</c>, <c>Scanned</c>, <c>IsSurveying</c>, and a <c>State</c> of <c>paused</c>, <c>outage</c> or <c>scanning</c> with its
+/// progress, and can therefore lag behind a task that the backlog shows as ended: <c>Duplicates</c>, <c>Limitations</c>,
+/// <c>Scanned</c>, <c>IsSurveying</c>, and a <c>State</c> of <c>paused</c>, <c>outage</c> or <c>scanning</c> with its
 /// <c>Reason</c>. The count of a long backlog, or of many differences, can be older than all other fields.
 /// </remarks>
 internal sealed class ReplicationReporter(
@@ -79,10 +79,15 @@ internal sealed class ReplicationReporter(
         {
             // Read the state first. A scan that has ended by then has queued all of its tasks.
             var queue = new ReplicationQueue(bucket.BucketId, destination.Id);
-            var progress = ReplicationProgress.Parse(
-                await metadata.FindPropertyAsync(queue.Progress, cancellationToken)
-            );
+            var progress = await FindProgressAsync(queue, cancellationToken);
             var backlog = await counter.CountAsync(queue, progress, timeout, cancellationToken);
+
+            // The recovery point may have passed a version that was left out since the first read.
+            if (progress is not null && await FindProgressAsync(queue, cancellationToken) is { } latest)
+            {
+                progress = progress with { LeftOut = latest.LeftOut };
+            }
+
             var status = Describe(
                 bucket,
                 destination,
@@ -175,6 +180,11 @@ internal sealed class ReplicationReporter(
                     $"{deletes} are not replicated, because the rule {first.Id} and others do not enable {setting}.",
             };
     }
+
+    private async ValueTask<ReplicationProgress?> FindProgressAsync(
+        ReplicationQueue queue,
+        CancellationToken cancellationToken
+    ) => ReplicationProgress.Parse(await metadata.FindPropertyAsync(queue.Progress, cancellationToken));
 
     private async ValueTask<string?> FindRemovedTargetAsync(
         ReplicationDestination destination,
