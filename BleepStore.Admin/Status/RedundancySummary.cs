@@ -108,9 +108,13 @@ internal sealed record RedundancySummary(string Level, string Summary)
     private static RedundancySummary Reduced(ClusterStatus? cluster, int nodes) =>
         new(
             "reduced",
-            HasLostNode(cluster) && nodes == 0
-                ? "Redundancy is reduced: no other node can fail"
-                : "Redundancy is reduced"
+            cluster switch
+            {
+                { HasQuorum: false, UsesDatabase: false } => "Redundancy is reduced: the cluster has no quorum",
+                { HasQuorum: true } when HasLostNode(cluster) && nodes == 0 =>
+                    "Redundancy is reduced: no other node can fail",
+                _ => "Redundancy is reduced",
+            }
         );
 
     private static RedundancySummary SurvivesNodes(int nodes) =>

@@ -182,6 +182,8 @@ public sealed class StatusCommandTests
     [InlineData(null, false, 1, 1, "unreadable", "cannot be read")]
     [InlineData("ok ok ok", false, 0, 0, "protected", "any 1 node")]
     [InlineData("ok ok unreachable", false, 0, 0, "reduced", "no other node can fail")]
+    [InlineData("isolated unreachable unreachable", false, 0, 0, "reduced", "the cluster has no quorum")]
+    [InlineData("isolated isolated unreachable", false, 0, 0, "reduced", "the cluster has no quorum")]
     public void A_pool_is_protected_only_if_it_is_complete_and_a_cluster_keeps_its_quorum(
         string? nodes,
         bool isCounting,
