@@ -97,7 +97,7 @@ internal sealed class SequenceScript(Sequence sequence)
         var attributes = new Step("GetObjectAttributes", "GET", path + "?attributes");
         yield return attributes.Header("parts", "x-amz-object-attributes", "ObjectParts");
 
-        // Only MinIO makes this copy, which ends the sequence.
+        // Both servers make this copy, although the policy allows no tagging action.
         yield return _objects.Put("tagged").Header("tags", "x-amz-tagging", "a=b");
         var copy = new Step("CopyObject", "PUT", sequence.Path("copy")) { IsAnonymous = true };
         yield return copy.And("x-amz-copy-source", sequence.Path("tagged"));
