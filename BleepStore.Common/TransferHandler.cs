@@ -30,6 +30,31 @@ internal sealed class TransferHandler(TimeProvider time, Action<SocketsHttpHandl
     private Pool? _pool;
     private bool _isDisposed;
 
+    /// <summary>Enables keep-alive probes, which refresh a NAT's entry, and close the connection if the entry is gone.</summary>
+    public static void DetectSilence(Socket socket)
+    {
+        try
+        {
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, optionValue: true);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, KeepAliveSeconds);
+            socket.SetSocketOption(
+                SocketOptionLevel.Tcp,
+                SocketOptionName.TcpKeepAliveInterval,
+                KeepAliveIntervalSeconds
+            );
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, KeepAliveProbes);
+            if (OperatingSystem.IsLinux())
+            {
+                var limit = BitConverter.GetBytes(UnacknowledgedMilliseconds * Deadlines.GetFactor());
+                socket.SetRawSocketOption((int)ProtocolType.Tcp, TcpUserTimeout, limit);
+            }
+        }
+        catch (SocketException)
+        {
+            // Wine 8 and some emulators of Linux lack these options. The stall timeout still ends the request.
+        }
+    }
+
     protected override async Task<HttpResponseMessage> SendAsync(
         HttpRequestMessage request,
         CancellationToken cancellationToken
@@ -69,7 +94,6 @@ internal sealed class TransferHandler(TimeProvider time, Action<SocketsHttpHandl
         base.Dispose(disposing);
     }
 
-    // Keep-alive probes refresh a NAT's entry while a connection is silent, and close the connection if the entry is gone.
     private static async ValueTask<Stream> ConnectAsync(
         SocketsHttpConnectionContext context,
         CancellationToken cancellationToken
@@ -79,19 +103,7 @@ internal sealed class TransferHandler(TimeProvider time, Action<SocketsHttpHandl
         try
         {
             socket.NoDelay = true;
-            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, optionValue: true);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, KeepAliveSeconds);
-            socket.SetSocketOption(
-                SocketOptionLevel.Tcp,
-                SocketOptionName.TcpKeepAliveInterval,
-                KeepAliveIntervalSeconds
-            );
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, KeepAliveProbes);
-            if (OperatingSystem.IsLinux())
-            {
-                LimitUnacknowledgedTime(socket);
-            }
-
+            DetectSilence(socket);
             await socket.ConnectAsync(context.DnsEndPoint, cancellationToken);
             return new NetworkStream(socket, ownsSocket: true);
         }
@@ -99,19 +111,6 @@ internal sealed class TransferHandler(TimeProvider time, Action<SocketsHttpHandl
         {
             socket.Dispose();
             throw;
-        }
-    }
-
-    private static void LimitUnacknowledgedTime(Socket socket)
-    {
-        try
-        {
-            var limit = BitConverter.GetBytes(UnacknowledgedMilliseconds * Deadlines.GetFactor());
-            socket.SetRawSocketOption((int)ProtocolType.Tcp, TcpUserTimeout, limit);
-        }
-        catch (SocketException)
-        {
-            // Some emulators of Linux lack the option. The stall timeout still ends the request.
         }
     }
 
