@@ -99,7 +99,9 @@ internal sealed class TransferHandler(TimeProvider time, Action<SocketsHttpHandl
         CancellationToken cancellationToken
     )
     {
+#pragma warning disable CA2000 // The stream owns the socket.
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+#pragma warning restore CA2000
         try
         {
             socket.NoDelay = true;

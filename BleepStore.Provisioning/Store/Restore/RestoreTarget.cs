@@ -64,6 +64,7 @@ internal abstract class RestoreTarget(IMetadataStore metadata, IObjectStorage st
         try
         {
             var journal = plan.CreateJournal(options);
+#pragma warning disable CA2000 // The caller owns the target.
             return journal is not null && !new DiskLocations(options).NeedsPool
                 ? await LocalRestoreTarget.AcquireAsync(options, storeId, highestBoot, journal, cancellationToken)
                 : await MarkedRestoreTarget.AcquireAsync(
@@ -74,6 +75,7 @@ internal abstract class RestoreTarget(IMetadataStore metadata, IObjectStorage st
                     journal,
                     cancellationToken
                 );
+#pragma warning restore CA2000
         }
         catch (Exception e)
             when (e
