@@ -60,12 +60,18 @@ internal sealed class BleepStoreBucket(
         var message = new ReplicaMessage
         {
             VersionId = job.Version.VersionId,
-            Order = (job.Version.IsNull ? VersionIds.FindOrder(job.Receipt ?? "") : null) ?? job.Version.Order,
+            Order = job.Version.Order,
             StaysDeleted = job.StaysDeleted,
         };
-        return (await CallAsync(job, ReplicaProtocol.Remove, message, delivery)).IsLocked
-            ? new DeliveryResult(DeliveryOutcome.NotReplicable, KeepsLocked)
-            : DeliveryResult.Done;
+        var reply = await CallAsync(job, ReplicaProtocol.Remove, message, delivery);
+
+        // The receipt names a null version's order from before an import. A destination that was refilled since has the present order.
+        if (!reply.IsLocked && job.Version.IsNull && VersionIds.FindOrder(job.Receipt ?? "") is { } formerOrder)
+        {
+            reply = await CallAsync(job, ReplicaProtocol.Remove, message with { Order = formerOrder }, delivery);
+        }
+
+        return reply.IsLocked ? new DeliveryResult(DeliveryOutcome.NotReplicable, KeepsLocked) : DeliveryResult.Done;
     }
 
     public async Task<DeliveryResult> RecheckAsync(ReplicaJob job, Delivery delivery)

@@ -263,6 +263,34 @@ public sealed class ReplicaAccessTests(SitesFixture sites) : IClassFixture<Sites
         (await link.ReadAsync("k"), await link.ReadAsync("replicated")).ShouldBe(("own", null));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task An_imported_null_version_is_deleted_at_its_first_destination_and_at_a_refilled_one(
+        bool isRefilled
+    )
+    {
+        var source = await sites.CreateBucketAsync(Server.Client, isVersioned: false);
+        var copy = await sites.CreateBucketAsync(Server.Client);
+        var link = new ReplicaLink(Server, source, $"arn:aws:s3:::{copy}", Server.Client, copy);
+        await link.PutAsync("k", "source");
+        await MinioServer.SetVersioningAsync(Server.Client, source, VersionStatus.Enabled);
+        await link.SendAsync("k", ObjectRecord.NullVersion);
+        var sent = await link.JobAsync("k", ObjectRecord.NullVersion);
+        var formerOrder = sent.Version.Order - (isRefilled ? 1 : 0);
+        var imported = sent with
+        {
+            Version = sent.Version with { Order = formerOrder + 1 },
+            Receipt = VersionIds.Of(formerOrder, salt: 0),
+        };
+        var destination = await link.OpenAsync();
+
+        var result = await destination.DeleteAsync(imported, Token);
+
+        result.ShouldBe(DeliveryResult.Done);
+        (await link.ReadAsync("k")).ShouldBeNull();
+    }
+
     [Fact]
     public async Task A_replica_does_not_confirm_an_import_into_the_bucket_of_another_account()
     {
