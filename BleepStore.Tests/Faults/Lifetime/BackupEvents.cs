@@ -133,10 +133,12 @@ internal static class BackupEvents
             ? MovingStore.ListSnapshots(store.Settings.BackupTarget)
             : [];
         await store.RunAsync(["backup", "--keep", "2", .. key, .. url]);
+
+        // The backup also puts back the previous snapshot's manifest, if that was removed.
         var name = MovingStore
             .ListSnapshots(store.Settings.BackupTarget)
             .Except(before, StringComparer.Ordinal)
-            .Single();
+            .Single(added => added != world.Backup?.Name);
         var isPaused = world.Standby is { IsPaused: true };
         return world.Backup = new Snapshot(name, world.Model.Copy(), world.Now, savedKey, isPaused);
     }

@@ -16,6 +16,8 @@ public sealed class LifetimeTests(ITestOutputHelper output)
     [Part(Parts.LongFaults)]
     [InlineData(2)]
     [InlineData(4)]
+    [InlineData(1175371041)]
+    [InlineData(1175371043)]
     public async Task Fixed_seeds_pass(int seed) =>
         await RunAsync([LifetimePlan.Draw(seed)], (await SharedServers.GetPostgresAsync()).ConnectionString);
 
