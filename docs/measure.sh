@@ -51,7 +51,7 @@ done
 
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 PATH=$PATH:/usr/sbin # tc
-for tools in "$root"/BleepStore.Tests/bin/tools/{minio,garage,s5cmd}-*/bin; do
+for tools in "$root"/BleepStore.Tests/bin/tools/{minio-*,garage-*,s5cmd-*,etcd/usr}/bin; do
     PATH=$tools:$PATH
 done
 
