@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the server like a release, and prints the measurements in docs/reference/performance.md. Takes about two hours.
+# Builds the server like a release, and prints the measurements in docs/reference/performance.md. Takes several hours.
 #   docs/measure.sh                 Run all parts except keys.
 #   docs/measure.sh single pool     Run some of them: single, pool, cluster, cluster-default, jobs-single, jobs-pool, jobs-cluster,
 #                                   jobs-cluster-default, secure-single, secure-pool, links-equal, links-slow,
