@@ -89,10 +89,9 @@ public sealed class ConnectedGraphTests
             .WithAnnotation(new EndpointAnnotation(ProtocolType.Tcp, uriScheme: "http", name: "admin", port: 7002));
         var chosen = builder.AddBleepStore("chosen", secretKey: secret).WithAdminApi(7003).WithAdminApi();
         var disabled = builder.AddBleepStore("disabled", secretKey: secret).WithEnvironment(variable, "off");
-        await using var graph = await builder.BuildAsync(token);
+        await using var graph = await builder.WithoutOrchestrator().BuildAsync(token);
 
-        var model = new DistributedApplicationModel(builder.Resources);
-        await builder.Eventing.PublishAsync(new BeforeStartEvent(graph.Services, model), token);
+        await graph.StartAsync(token);
 
         AdminOf(secure).ShouldBe("https://localhost:7001");
         AdminOf(annotated).ShouldBe("http://localhost:7002");

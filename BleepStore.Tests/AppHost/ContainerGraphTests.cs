@@ -7,10 +7,6 @@ using BleepStore.Configuration;
 using BleepStore.Configuration.Sources;
 using BleepStore.Tests.Events.Brokers;
 using BleepStore.Tests.Support.Processes;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.DependencyInjection.Extensions;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Tests.AppHost;
 
@@ -84,6 +80,7 @@ public sealed class ContainerGraphTests
 
         var servers = builder.Resources.OfType<ProjectResource>().ToList();
         await using var graph = await builder.BuildAsync(TestContext.Current.CancellationToken);
+        await graph.StartAsync(TestContext.Current.CancellationToken);
         foreach (var server in servers)
         {
             var configuration = await ExecutionConfigurationBuilder
@@ -175,10 +172,7 @@ public sealed class ContainerGraphTests
     )
     {
         var builder = await TestGraph.CreateAsync(data, $"--profile={profile}", "--containers=true");
-
-        // Disposing the builder resumes the AppHost's entry point, which must not start the orchestrator.
-        builder.Services.RemoveAll<IHostedService>().AddLogging(logging => logging.ClearProviders());
-        return builder;
+        return builder.WithoutOrchestrator();
     }
 
     private static IEnumerable<string> GetAwaitedResources(IResource resource) =>

@@ -3,6 +3,10 @@ using Aspire.Hosting;
 using Aspire.Hosting.ApplicationModel;
 using Aspire.Hosting.Testing;
 using BleepStore.Tests.Support.Processes;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Tests.AppHost;
 
@@ -18,6 +22,20 @@ internal static class TestGraph
             GetArguments(data, arguments),
             TestContext.Current.CancellationToken
         );
+
+    /// <summary>Lets the application complete its model without starting any resource.</summary>
+    /// <remarks>
+    /// Building or disposing the builder resumes the AppHost's entry point, which changes the model on another thread.
+    /// After a build, await <see cref="DistributedApplication.StartAsync"/> before reading the model.
+    /// </remarks>
+    public static IDistributedApplicationTestingBuilder WithoutOrchestrator(
+        this IDistributedApplicationTestingBuilder builder
+    )
+    {
+        builder.Services.RemoveAll<IHostedService>();
+        builder.Services.AddLogging(logging => logging.ClearProviders());
+        return builder;
+    }
 
     public static string[] GetArguments(TemporaryDirectory data, params string[] arguments) =>
         [
