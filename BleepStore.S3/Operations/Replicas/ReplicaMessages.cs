@@ -23,6 +23,9 @@ internal sealed record ReplicaMessage
     /// <summary>The order of the version to remove. It tells one null version from another.</summary>
     public long Order { get; init; }
 
+    /// <summary>True if the destination reported <see cref="Order"/> as <see cref="ReplicaReply.NullOrder"/>. Releases before 0.6 ignore it.</summary>
+    public bool IsReceipt { get; init; }
+
     /// <summary>True if the removal brought no object back at the source.</summary>
     public bool StaysDeleted { get; init; }
 
@@ -79,6 +82,9 @@ internal sealed record ReplicaReply
 
     /// <summary>The order by which a removal must name a null version that was already stored. Null from a release before 0.5.</summary>
     public long? NullOrder { get; init; }
+
+    /// <summary>True if that null version did not arrive by replication, so its removal needs <see cref="ReplicaMessage.IsReceipt"/>.</summary>
+    public bool IsSeeded { get; init; }
 
     /// <summary>True if Object Lock prevented the removal.</summary>
     public bool IsLocked { get; init; }

@@ -277,7 +277,7 @@ internal sealed class ReplicaReceiver(
         var bucket = request.Bucket;
         await RequireReadyAsync(bucket, cancellationToken);
 
-        // The ID "null" is not unique. Such a version that was written here has nothing to do with the source's.
+        // The ID "null" is not unique. Such a version that was written here is the source's only if a delivery recognized it.
         var isKnownNull = message is { VersionId: ObjectRecord.NullVersion, Order: not 0 };
         var stored = (
             isKnownNull
@@ -290,7 +290,8 @@ internal sealed class ReplicaReceiver(
                 : null
         ) ?? await metadata.FindVersionAsync(bucket.BucketId, key, message.VersionId ?? "", cancellationToken);
         if (
-            stored is null or { IsNull: true, ImportMark: null, Replication: not { IsReplica: true } }
+            stored is null
+            || (IsOwnNull(stored) && !IsReceiptFor(message, stored))
             || (
                 isKnownNull && stored.ImportMark is null && Commands.AddReplica.OriginalOrderOf(stored) != message.Order
             )
@@ -410,6 +411,15 @@ internal sealed class ReplicaReceiver(
 
     private static DeletionSource SourceOf(S3Request request) => new("replication", request.Bucket.Name, request);
 
+    private static bool IsOwnNull(ObjectRecord stored) =>
+        stored is { IsNull: true, ImportMark: null, Replication: not { IsReplica: true } };
+
+    // A rank above a version's order was inherited from its predecessor, so it does not identify the version.
+    private static bool IsReceiptFor(ReplicaMessage message, ObjectRecord stored) =>
+        message.IsReceipt
+        && message.Order == Commands.AddReplica.OriginalOrderOf(stored)
+        && message.Order <= stored.Order;
+
     private async ValueTask<ReplicaReply> DescribeAsync(
         BucketRecord bucket,
         ObjectRecord stored,
@@ -419,6 +429,7 @@ internal sealed class ReplicaReceiver(
         {
             IsCurrent = await IsCurrentAsync(bucket, stored, cancellationToken),
             NullOrder = stored.IsNull ? Commands.AddReplica.OriginalOrderOf(stored) : null,
+            IsSeeded = IsOwnNull(stored),
         };
 
     private async ValueTask<bool> IsCurrentAsync(

@@ -81,7 +81,9 @@ public sealed class ImportedStandbyTests : IAsyncLifetime
         (await _takeover.Standby.ListAsync()).Select(version => version.Key).ShouldBe(["equal", "other", "other"]);
 
         await _server.Client.DeleteObjectAsync(Bucket, "other", "null", Token);
+        await _server.Client.DeleteObjectAsync(Bucket, "equal", "null", Token);
         await _takeover.ReplicationAsync(0, "status", "--wait");
+        (await _takeover.Standby.ListAsync()).ShouldNotContain(version => version.Key == "equal");
         (await _takeover.Standby.ReadAsync("other", "null")).ShouldBe("mine");
     }
 

@@ -65,10 +65,11 @@ internal sealed class BleepStoreBucket(
         };
         var reply = await CallAsync(job, ReplicaProtocol.Remove, message, delivery);
 
-        // The receipt names a null version's order from before an import. A destination that was refilled since has the present order.
+        // The receipt names a null version that the destination already had. One that was refilled since has the source's order.
         if (!reply.IsLocked && job.Version.IsNull && VersionIds.FindOrder(job.Receipt ?? "") is { } formerOrder)
         {
-            reply = await CallAsync(job, ReplicaProtocol.Remove, message with { Order = formerOrder }, delivery);
+            var byReceipt = message with { Order = formerOrder, IsReceipt = true };
+            reply = await CallAsync(job, ReplicaProtocol.Remove, byReceipt, delivery);
         }
 
         return reply.IsLocked ? new DeliveryResult(DeliveryOutcome.NotReplicable, KeepsLocked) : DeliveryResult.Done;
@@ -164,7 +165,8 @@ internal sealed class BleepStoreBucket(
     )
     {
         // An import gives a null version another order than it had when its first site replicated it.
-        var receipt = reply.NullOrder is { } order && order != job.Version.Order ? VersionIds.Of(order, salt: 0) : null;
+        var needsReceipt = reply.IsSeeded || reply.NullOrder != job.Version.Order;
+        var receipt = needsReceipt && reply.NullOrder is { } order ? VersionIds.Of(order, salt: 0) : null;
         var done = DeliveryResult.Done with { Reason = reply.Note, Receipt = receipt };
         if (reply is { IsMissing: false, IsCurrent: null })
         {
