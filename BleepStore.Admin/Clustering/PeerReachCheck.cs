@@ -28,7 +28,9 @@ internal sealed class PeerReachCheck(Heartbeat heartbeat, PoolObjectStorage pool
         Task.FromResult(
             heartbeat.UnsharedImpairments is not Impairments.None and var unshared
                 ? StatusKinds
-                    .PeersUnreachable.Create($"This node cannot {Describe(unshared)}, but other nodes can.")
+                    .PeersUnreachable.Create(
+                        $"This node cannot {Describe(unshared)}, but another node could at its last heartbeat."
+                    )
                     .ToResult()
                 : HealthCheckResult.Healthy()
         );
