@@ -1,7 +1,10 @@
 using Amazon.S3;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Tests.Storage.Gateways;
 using BleepStore.Transfer.Replication.Destinations;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Transfer.Replication.Destinations;
 
@@ -10,6 +13,8 @@ public sealed class SeededNullVersionTests(SitesFixture sites) : IClassFixture<S
 {
     private const string Key = "k";
     private const string Null = ObjectRecord.NullVersion;
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     // A standby that was restored from a backup has the source's orders.
     [Theory]
@@ -54,9 +59,16 @@ public sealed class SeededNullVersionTests(SitesFixture sites) : IClassFixture<S
         var (link, standby) = await CreateAsync(seed: null);
         var version = (await link.JobAsync(Key, Null)).Version;
         var future = version.Order + TimeSpan.TicksPerHour;
-        var fromFastClock = version with { VersionId = VersionIds.Of(future, salt: 1), IsNull = false };
-        await link.SendAsync(Key, Null, change: job => job with { Version = fromFastClock });
-        await ReplaceAsync(standby, "source");
+        var metadata = link.Server.Services.GetRequiredService<IMetadataStore>();
+        var fromFastClock = new AddReplica
+        {
+            Time = version.LastModified,
+            Bucket = link.Copy,
+            BucketId = (await metadata.FindBucketAsync(link.Copy, Token))!.BucketId,
+            Version = version with { Order = future },
+            InlineBody = "source"u8.ToArray(),
+        };
+        await metadata.ExecuteAsync(fromFastClock, Token);
         var recognized = await link.SendAsync(Key, Null);
         recognized.Receipt.ShouldBe(VersionIds.Of(future, salt: 0));
         await ReplaceAsync(standby, "own");
@@ -79,7 +91,7 @@ public sealed class SeededNullVersionTests(SitesFixture sites) : IClassFixture<S
     {
         var job = WithOrder(await link.JobAsync(Key, Null), order);
         var destination = await link.OpenAsync();
-        var result = await destination.DeleteAsync(job, TestContext.Current.CancellationToken);
+        var result = await destination.DeleteAsync(job, Token);
         result.ShouldBe(DeliveryResult.Done);
     }
 
