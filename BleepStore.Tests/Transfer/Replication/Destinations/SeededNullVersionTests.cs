@@ -65,8 +65,7 @@ public sealed class SeededNullVersionTests(SitesFixture sites) : IClassFixture<S
             Time = version.LastModified,
             Bucket = link.Copy,
             BucketId = (await metadata.FindBucketAsync(link.Copy, Token))!.BucketId,
-            Version = version with { Order = future },
-            InlineBody = "source"u8.ToArray(),
+            Version = version with { Order = future, Segments = [] },
         };
         await metadata.ExecuteAsync(fromFastClock, Token);
         var recognized = await link.SendAsync(Key, Null);
