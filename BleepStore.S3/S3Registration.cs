@@ -138,6 +138,7 @@ internal static class S3Registration
         services.AddSingleton<RemoteBucketOwners>();
         services.AddSingleton<ReplicaRules>();
         services.AddSingleton<ReplicaReceiver>();
+        services.AddSingleton<ReplicaRemover>();
         services.AddSingleton<ReplicaUploads>();
         services.AddSingleton<ReplicaOrigin>();
         services.AddSingleton<ReplicaHandler>();

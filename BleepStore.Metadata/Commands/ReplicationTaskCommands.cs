@@ -24,6 +24,9 @@ internal sealed record SettleReplicationTask(ReplicationQueue Queue, Replication
     /// <summary>The reason that the version was left out, if it was.</summary>
     public string? LeftOut { get; init; }
 
+    /// <summary>For a deletion that has arrived, why the destination still serves an object under the key, if it does.</summary>
+    public string? Difference { get; init; }
+
     /// <summary>What the destination did not keep of a delivered version, if anything.</summary>
     public string? Note { get; init; }
 
@@ -37,7 +40,7 @@ internal sealed record SettleReplicationTask(ReplicationQueue Queue, Replication
 
     internal override void AddPrefetchHints(IPrefetchHints rows)
     {
-        if (Copy is not null)
+        if (Copy is not null || Difference is not null)
         {
             rows.Object(Queue.BucketId, Task.Key);
         }
@@ -94,6 +97,11 @@ internal sealed record SettleReplicationTask(ReplicationQueue Queue, Replication
             transaction.AddProperty(Queue.MissedOf(Task), KeyDifference.OfLeftOut(Task, LeftOut).Format());
         }
 
+        if (isDelivery && Task.Kind == ReplicationTaskKind.Delete)
+        {
+            RecordServed(transaction);
+        }
+
         ScheduleRecheck(transaction);
         if (Event is var (intent, bucket, failed))
         {
@@ -129,6 +137,19 @@ internal sealed record SettleReplicationTask(ReplicationQueue Queue, Replication
                         RemoteVersionId = copy.RemoteVersionId,
                     }
             );
+
+    // Only the last of a key's deletions shows what remains, so each replaces the result of the one before.
+    private void RecordServed(IMetadataTransaction transaction)
+    {
+        if (Difference is not null && transaction.FindLatest(Queue.BucketId, Task.Key) is null)
+        {
+            transaction.AddProperty(Queue.ServedOf(Task.Key), KeyDifference.OfServed(Task, Difference).Format());
+        }
+        else
+        {
+            transaction.DiscardProperty(Queue.ServedOf(Task.Key));
+        }
+    }
 
     private void ScheduleRecheck(IMetadataTransaction transaction)
     {

@@ -56,6 +56,16 @@ internal sealed record KeyDifference(
             Reason = $"{reason} To try the deletion again, run 'bleepstore replication backfill'.",
         };
 
+    /// <summary>
+    /// Describes a key that the destination still serves although the deletion of its last version has arrived. A backfill repeats that
+    /// deletion to look again, without the receipt, whose ID may name another version by then.
+    /// </summary>
+    public static KeyDifference OfServed(ReplicationTask task, string reason) =>
+        new(task.Key, task.VersionId, task.Order, IsDeleteMarker: false, NotCurrent, reason)
+        {
+            Deletion = task with { Copy = null },
+        };
+
     /// <summary>Judges a key by its latest version. Returns null if it matches, is in the backlog, or was deleted in a way that the rule ignores.</summary>
     public static KeyDifference? Of(ReplicationDestination destination, ObjectRecord? latest)
     {

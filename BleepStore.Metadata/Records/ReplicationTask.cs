@@ -143,6 +143,9 @@ internal readonly record struct ReplicationQueue(long BucketId, string Destinati
     public string MissedOf(ReplicationTask deletion) =>
         string.Create(CultureInfo.InvariantCulture, $"{Differences}{Hash(deletion.Key)}/{deletion.Order:x16}");
 
+    /// <summary>Names the row in <see cref="Differences"/> for <see cref="KeyDifference.OfServed"/>.</summary>
+    public string ServedOf(string key) => $"{Differences}{Hash(key)}/served";
+
     public string NameOf(ReplicationTask task)
     {
         var position = string.Create(

@@ -22,6 +22,7 @@ namespace BleepStore.Minio.Replication;
 internal sealed class InboundHandler(
     IMetadataStore metadata,
     ReplicaReceiver receiver,
+    ReplicaRemover remover,
     ReplicaUploads uploads,
     Authorizer authorizer,
     TimeProvider time
@@ -218,7 +219,7 @@ internal sealed class InboundHandler(
             VersionId = versionId,
         };
         return await authorizer.RequireAsync(request, requirement, bucket, cancellationToken) is { } denial ? denial
-            : await receiver.TryRemoveAsync(
+            : await remover.TryRemoveAsync(
                 request,
                 request.Key,
                 new ReplicaMessage { VersionId = versionId },

@@ -281,6 +281,24 @@ public abstract partial class MetadataStoreContract<TEngine>
         RemovalEntry.Parse(logged.Value).Order.ShouldBe(written.Order);
     }
 
+    [Fact]
+    public async Task A_deleted_key_that_is_still_served_differs_until_a_later_deletion_finds_it_gone()
+    {
+        var queue = await ReplicateAsync();
+        var written = await ExecuteAsync(Put("a/key"));
+        await ExecuteAsync(new SettleReplicationTask(queue, (await TasksAsync(queue)).Single()) { Time = Now() });
+        await ExecuteAsync(Delete() with { Keys = [new("a/key", VersionId: written.VersionId)] });
+        var task = (await TasksAsync(queue)).Single();
+
+        await ExecuteAsync(new SettleReplicationTask(queue, task) { Time = Now(), Difference = "Served." });
+        await ExecuteAsync(new ReviewKeys(Bucket, queue, ["a/key"]) { Time = Now() });
+        await ExecuteAsync(new ReplayDeletions(Bucket, queue, [task]) { Time = Now() });
+        (await DifferencesAsync(queue)).ShouldBe([KeyDifference.NotCurrent]);
+
+        await ExecuteAsync(new SettleReplicationTask(queue, (await TasksAsync(queue)).Single()) { Time = Now() });
+        (await DifferencesAsync(queue)).ShouldBeEmpty();
+    }
+
     private async Task<List<string>> DifferencesAsync(ReplicationQueue queue) =>
         [
             .. (await Store.ListPropertiesAsync(queue.Differences, after: null, limit: 100, Cancellation)).Select(row =>

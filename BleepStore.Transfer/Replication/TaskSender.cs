@@ -416,7 +416,7 @@ internal sealed partial class TaskSender(
                 command = isNewNote ? command with { Note = reason } : command;
                 if (copy is null)
                 {
-                    return command;
+                    return command with { Difference = result.Difference };
                 }
 
                 return command with

@@ -16,6 +16,7 @@ namespace BleepStore.S3.Operations.Replicas;
 internal sealed class ReplicaHandler(
     IMetadataStore metadata,
     ReplicaReceiver receiver,
+    ReplicaRemover remover,
     ReplicaUploads uploads,
     ReplicaRules rules,
     ObjectReader reader,
@@ -78,9 +79,11 @@ internal sealed class ReplicaHandler(
                     Origin = origin.PrefixOf(request.Bucket.Name),
                 };
             case ReplicaProtocol.Remove:
+                var isRemoved = await remover.TryRemoveAsync(request, key, message, cancellationToken);
                 return new ReplicaReply
                 {
-                    IsLocked = !await receiver.TryRemoveAsync(request, key, message, cancellationToken),
+                    IsLocked = !isRemoved,
+                    ServesOther = await remover.ServesOtherAsync(request.Bucket, key, message, cancellationToken),
                 };
             case ReplicaProtocol.AddPart:
                 var expected = RequireDigest(message.Md5, message.PartChecksum);

@@ -89,6 +89,9 @@ internal sealed record ReplicaReply
     /// <summary>True if Object Lock prevented the removal.</summary>
     public bool IsLocked { get; init; }
 
+    /// <summary>Whether the key has a current object after a removal that is not the sender's replica. False from a release before 0.6.</summary>
+    public bool ServesOther { get; init; }
+
     /// <summary>What the destination did not keep, if anything.</summary>
     public string? Note { get; init; }
 

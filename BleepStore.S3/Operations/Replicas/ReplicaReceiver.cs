@@ -171,13 +171,16 @@ internal sealed class ReplicaReceiver(
         )
         {
             await rules.RequireChangeableAsync(request, stored, changed, cancellationToken);
-            var origin = (keepsAcl ? null : sent.Replication?.Origin) ?? ReplicationState.ForeignOrigin;
-            Require(
-                (
-                    await ChangeAsync(bucket, stored, changed, now, origin, staysDeleted: false, cancellationToken)
-                ).Status,
-                bucket
-            );
+            var command = new Commands.ChangeImportedVersion
+            {
+                Time = now,
+                Bucket = bucket.Name,
+                BucketId = bucket.BucketId,
+                Expected = stored,
+                Changed = changed,
+                Origin = (keepsAcl ? null : sent.Replication?.Origin) ?? ReplicationState.ForeignOrigin,
+            };
+            Require((await metadata.ExecuteAsync(command, cancellationToken)).Status, bucket);
         }
 
         return await DescribeAsync(bucket, stored, cancellationToken) with
@@ -264,59 +267,6 @@ internal sealed class ReplicaReceiver(
             )
             ? renamed
             : sent;
-    }
-
-    /// <summary>Permanently deletes a version, if it exists. Returns false if Object Lock protects it.</summary>
-    public async Task<bool> TryRemoveAsync(
-        S3Request request,
-        string key,
-        ReplicaMessage message,
-        CancellationToken cancellationToken
-    )
-    {
-        var bucket = request.Bucket;
-        await RequireReadyAsync(bucket, cancellationToken);
-
-        // The ID "null" is not unique. Such a version that was written here is the source's only if a delivery recognized it.
-        var isKnownNull = message is { VersionId: ObjectRecord.NullVersion, Order: not 0 };
-        var stored = (
-            isKnownNull
-                ? await metadata.FindVersionAsync(
-                    bucket.BucketId,
-                    key,
-                    VersionIds.Of(message.Order, salt: 0),
-                    cancellationToken
-                )
-                : null
-        ) ?? await metadata.FindVersionAsync(bucket.BucketId, key, message.VersionId ?? "", cancellationToken);
-        if (
-            stored is null
-            || (IsOwnNull(stored) && !IsReceiptFor(message, stored))
-            || (
-                isKnownNull && stored.ImportMark is null && Commands.AddReplica.OriginalOrderOf(stored) != message.Order
-            )
-        )
-        {
-            return true;
-        }
-
-        var now = await GetEarliestTimeAsync(cancellationToken);
-        var origin = ReplicaOrigin.Abbreviate(message.Origin);
-        var status = (
-            await deletions.ObserveAsync(
-                SourceOf(request),
-                new Commands.ObjectToDelete(key, VersionId: stored.VersionId),
-                stored.IsDeleteMarker,
-                () => ChangeAsync(bucket, stored, changed: null, now, origin, message.StaysDeleted, cancellationToken)
-            )
-        ).Status;
-        if (status == Commands.WriteStatus.ObjectLocked)
-        {
-            return false;
-        }
-
-        Require(status, bucket);
-        return true;
     }
 
     /// <summary>Validates a new version and adapts it to the bucket. The note says what was dropped.</summary>
@@ -409,16 +359,11 @@ internal sealed class ReplicaReceiver(
         }
     }
 
-    private static DeletionSource SourceOf(S3Request request) => new("replication", request.Bucket.Name, request);
+    public static DeletionSource SourceOf(S3Request request) => new("replication", request.Bucket.Name, request);
 
-    private static bool IsOwnNull(ObjectRecord stored) =>
-        stored is { IsNull: true, ImportMark: null, Replication: not { IsReplica: true } };
-
-    // A rank above a version's order was inherited from its predecessor, so it does not identify the version.
-    private static bool IsReceiptFor(ReplicaMessage message, ObjectRecord stored) =>
-        message.IsReceipt
-        && message.Order == Commands.AddReplica.OriginalOrderOf(stored)
-        && message.Order <= stored.Order;
+    /// <summary>Returns the time for lock decisions. A clock that runs fast must not end a retention period early.</summary>
+    public async ValueTask<DateTimeOffset> GetEarliestTimeAsync(CancellationToken cancellationToken) =>
+        (await metadata.CheckTimeAsync(time.GetUtcNow(), cancellationToken)).Earliest;
 
     private async ValueTask<ReplicaReply> DescribeAsync(
         BucketRecord bucket,
@@ -429,7 +374,7 @@ internal sealed class ReplicaReceiver(
         {
             IsCurrent = await IsCurrentAsync(bucket, stored, cancellationToken),
             NullOrder = stored.IsNull ? Commands.AddReplica.OriginalOrderOf(stored) : null,
-            IsSeeded = IsOwnNull(stored),
+            IsSeeded = ReplicaRemover.IsOwnNull(stored),
         };
 
     private async ValueTask<bool> IsCurrentAsync(
@@ -440,31 +385,4 @@ internal sealed class ReplicaReceiver(
         await metadata.FindObjectAsync(bucket.BucketId, stored.Key, cancellationToken) is { } current
             ? current.Order == stored.Order
             : stored.IsDeleteMarker;
-
-    // A clock that runs fast must not end a retention period early.
-    private async ValueTask<DateTimeOffset> GetEarliestTimeAsync(CancellationToken cancellationToken) =>
-        (await metadata.CheckTimeAsync(time.GetUtcNow(), cancellationToken)).Earliest;
-
-    private ValueTask<Commands.WriteOutcome> ChangeAsync(
-        BucketRecord bucket,
-        ObjectRecord stored,
-        ObjectRecord? changed,
-        DateTimeOffset now,
-        string origin,
-        bool staysDeleted,
-        CancellationToken token
-    )
-    {
-        var command = new Commands.ChangeImportedVersion
-        {
-            Time = now,
-            Bucket = bucket.Name,
-            BucketId = bucket.BucketId,
-            Expected = stored,
-            Changed = changed,
-            Origin = origin,
-            StaysDeleted = staysDeleted,
-        };
-        return metadata.ExecuteAsync(command, token);
-    }
 }

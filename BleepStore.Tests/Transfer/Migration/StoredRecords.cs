@@ -207,7 +207,8 @@ internal static class StoredRecords
             Replication,
             "DifferenceSteps name",
             "ReplicationSteps queue.MissedOf",
-            "ReplicationTaskCommands Queue.MissedOf"
+            "ReplicationTaskCommands Queue.MissedOf",
+            "ReplicationTaskCommands Queue.ServedOf"
         ),
         new(
             "replication/uploads/",

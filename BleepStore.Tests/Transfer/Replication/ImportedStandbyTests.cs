@@ -85,6 +85,7 @@ public sealed class ImportedStandbyTests : IAsyncLifetime
         await _takeover.ReplicationAsync(0, "status", "--wait");
         (await _takeover.Standby.ListAsync()).ShouldNotContain(version => version.Key == "equal");
         (await _takeover.Standby.ReadAsync("other", "null")).ShouldBe("mine");
+        (await _takeover.ReplicationAsync(0, "status")).ShouldMatch("(?s)Differing +1 key;.*other: .*still served");
     }
 
     [Fact]

@@ -25,6 +25,10 @@ internal sealed class BleepStoreBucket(
         "The destination has a newer version or delete marker that did not come from here. Delete it there and run "
         + "'bleepstore replication resync', or write the key again.";
 
+    public const string StillServed =
+        "After the key was permanently deleted, the destination still served an object that was not replicated from here. "
+        + "If it is not needed, delete it there and run 'bleepstore replication backfill'.";
+
     private const string CannotPromote =
         "The destination runs a release that cannot make an older version current. Upgrade it and run "
         + "'bleepstore replication resync'.";
@@ -72,7 +76,15 @@ internal sealed class BleepStoreBucket(
             reply = await CallAsync(job, ReplicaProtocol.Remove, byReceipt, delivery);
         }
 
-        return reply.IsLocked ? new DeliveryResult(DeliveryOutcome.NotReplicable, KeepsLocked) : DeliveryResult.Done;
+        if (reply.IsLocked)
+        {
+            return new DeliveryResult(DeliveryOutcome.NotReplicable, KeepsLocked);
+        }
+
+        return DeliveryResult.Done with
+        {
+            Difference = reply.ServesOther ? StillServed : null,
+        };
     }
 
     public async Task<DeliveryResult> RecheckAsync(ReplicaJob job, Delivery delivery)

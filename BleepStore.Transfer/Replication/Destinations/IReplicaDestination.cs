@@ -123,7 +123,10 @@ internal sealed record DeliveryResult(DeliveryOutcome Outcome, string? Reason = 
     /// <summary>True if the connection broke during a request.</summary>
     public bool WasCutOff { get; init; }
 
-    /// <summary>For <see cref="DeliveryOutcome.Done"/>, why the version could not be made current. The status then counts its key.</summary>
+    /// <summary>
+    /// For <see cref="DeliveryOutcome.Done"/>, why the version could not be made current, or why a deleted key is still served. The status
+    /// then counts the key.
+    /// </summary>
     public string? Difference { get; init; }
 
     /// <summary>The number of surplus copies that a recheck found or created.</summary>

@@ -43,18 +43,7 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
     }
 
     public Task<DeliveryResult> DeleteAsync(ReplicaJob job, Delivery delivery) =>
-        _guard.RunAsync(
-            job,
-            delivery,
-            async () =>
-                await RemoveAsync(job, delivery) is { } added
-                    ? DeliveryResult.Done with
-                    {
-                        Duplicates = added + await RestoreCurrentAsync(job, isRemoved: true, leaving: [], delivery),
-                    }
-                    : new DeliveryResult(DeliveryOutcome.NotReplicable, BleepStoreBucket.KeepsLocked),
-            _ => DeliveryResult.Done
-        );
+        _guard.RunAsync(job, delivery, () => DeleteVersionAsync(job, delivery), _ => DeliveryResult.Done);
 
     public Task<DeliveryResult> RecheckAsync(ReplicaJob job, Delivery delivery) =>
         _guard.RunAsync(job, delivery, () => UndoLateRequestsAsync(job, delivery), _ => DeliveryResult.Done);
@@ -417,6 +406,25 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
         }
 
         return await _writer.UpdateAsync(version, known, delivery);
+    }
+
+    private async Task<DeliveryResult> DeleteVersionAsync(ReplicaJob job, Delivery delivery)
+    {
+        if (await RemoveAsync(job, delivery) is not { } added)
+        {
+            return new DeliveryResult(DeliveryOutcome.NotReplicable, BleepStoreBucket.KeepsLocked);
+        }
+
+        added += await RestoreCurrentAsync(job, isRemoved: true, leaving: [], delivery);
+        var key = job.Version.Key;
+        var servesOther =
+            !await sources.ListKeyAsync(job.Source, key, delivery.Token).AnyAsync(delivery.Token)
+            && await _copies.FindAsync(job.Source, key, versionId: null, delivery) is { SourceId: null };
+        return DeliveryResult.Done with
+        {
+            Duplicates = added,
+            Difference = servesOther ? BleepStoreBucket.StillServed : null,
+        };
     }
 
     // Deletes every copy of a version. Returns the number of versions that this adds, or null if Object Lock protects a copy.

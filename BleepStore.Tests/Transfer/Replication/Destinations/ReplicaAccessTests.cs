@@ -257,7 +257,7 @@ public sealed class ReplicaAccessTests(SitesFixture sites) : IClassFixture<Sites
         (await link.ListAsync()).Count.ShouldBe(2);
         await link.SendAsync("replicated", ObjectRecord.NullVersion);
 
-        (await link.DeleteAsync("k", ObjectRecord.NullVersion)).ShouldBe(DeliveryResult.Done);
+        (await link.DeleteAsync("k", ObjectRecord.NullVersion)).Difference.ShouldBe(BleepStoreBucket.StillServed);
         (await link.DeleteAsync("replicated", ObjectRecord.NullVersion)).ShouldBe(DeliveryResult.Done);
 
         (await link.ReadAsync("k"), await link.ReadAsync("replicated")).ShouldBe(("own", null));

@@ -91,7 +91,8 @@ public sealed class SeededNullVersionTests(SitesFixture sites) : IClassFixture<S
         var job = WithOrder(await link.JobAsync(Key, Null), order);
         var destination = await link.OpenAsync();
         var result = await destination.DeleteAsync(job, Token);
-        result.ShouldBe(DeliveryResult.Done);
+        var isServed = await link.ReadAsync(Key) is not null;
+        result.ShouldBe(DeliveryResult.Done with { Difference = isServed ? BleepStoreBucket.StillServed : null });
     }
 
     private static async Task ReplaceAsync(ReplicaLink link, string? body)
