@@ -34,7 +34,6 @@ internal sealed partial class TaskSender(
 
     // The attempts for a task that fails like an outage although the destination passes its probe.
     private const int MaxQuickAttempts = 3;
-    private const int MaxReasonLength = 500;
 
     private static readonly Backoff OutageDelays = new(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(30));
     private static readonly Backoff RejectionDelays = new(TimeSpan.FromSeconds(2), TimeSpan.FromMinutes(5));
@@ -397,7 +396,7 @@ internal sealed partial class TaskSender(
     )
     {
         var now = context.Time.GetUtcNow();
-        var reason = LogText.Escape(result.Reason ?? "The destination gave no reason.", MaxReasonLength);
+        var reason = Delivery.Sanitize(result.Reason ?? "The destination gave no reason.");
         var command = new SettleReplicationTask(queue, task)
         {
             Time = now,
