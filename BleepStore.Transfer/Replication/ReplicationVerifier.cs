@@ -310,18 +310,24 @@ internal sealed class ReplicationVerifier(
         {
             var version = difference.Source;
             var isRepaired = options.Repairs && difference.Repair != QueueMode.None;
+            var isDifference = difference.Kind != ReplicaDifference.OutdatedStatus;
             if (isRepaired)
             {
                 _key = version.Key;
                 Array.ForEach(difference.Markers, marker =>
                     _repairs.Push((marker, difference.Repair, IsDifference: false))
                 );
-                _repairs.Push((version.Order, difference.Repair, IsDifference: true));
+                _repairs.Push((version.Order, difference.Repair, isDifference));
             }
 
             if (_repairs.Count >= MaxRepairs)
             {
                 await QueueRepairsAsync(cancellationToken);
+            }
+
+            if (!isDifference)
+            {
+                return;
             }
 
             Totals = Totals with { Differences = Totals.Differences + 1 };

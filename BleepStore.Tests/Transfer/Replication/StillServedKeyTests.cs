@@ -8,7 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Transfer.Replication;
 
-/// <summary>A permanently deleted key differs while the destination serves an object that replication did not write.</summary>
+/// <summary>A key differs while the destination serves an object of its own, and the advice in the status ends that.</summary>
 public sealed class StillServedKeyTests : IAsyncLifetime
 {
     private const string Bucket = ReplicationSource.Bucket;
@@ -82,6 +82,46 @@ public sealed class StillServedKeyTests : IAsyncLifetime
 
             (await SettleAsync()).Differing.ShouldBe(1);
         }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_resync_finds_that_the_object_above_the_replica_is_gone(bool isDeleted)
+    {
+        await _source.PutAsync(Key);
+        if (isDeleted)
+        {
+            await _source.Server.Client.DeleteObjectAsync(Bucket, Key, Token);
+        }
+
+        var seeded = await _standby.PutAsync(Key, "seeded");
+        await ConnectAsync(RemoteTarget.BleepStoreProtocol);
+        await _source.RunAsync(0, "backfill", Bucket, "--wait");
+        await DeleteAsync(_standby, seeded);
+        await _source.RunAsync(0, "verify", Bucket);
+        (await SettleAsync()).DifferingReasons.ShouldHaveSingleItem().Reason.ShouldContain("replication resync");
+
+        await _source.RunAsync(0, "resync", Bucket);
+
+        (await SettleAsync()).IsUpToDate.ShouldBeTrue();
+    }
+
+    [Fact]
+    public async Task A_denied_deletion_is_reported_with_its_quotation_marks()
+    {
+        await ConnectAsync(RemoteTarget.BleepStoreProtocol);
+        var version = await _source.PutAsync(Key);
+        await SettleAsync();
+        const string Policy = $$"""
+            {"Statement":[{"Effect":"Deny","Principal":"*","Action":"s3:DeleteObjectVersion","Resource":"arn:aws:s3:::{{Bucket}}/*"}]}
+            """;
+        await _standby.Server.Client.PutBucketPolicyAsync(Bucket, Policy, Token);
+
+        await DeleteAsync(_source, version);
+
+        var status = await _source.UntilAsync(status => status.Failed == 1);
+        status.Reason.ShouldNotBeNull().ShouldContain($"\"arn:aws:s3:::{Bucket}/{Key}\"");
     }
 
     // The batch deletes the newest version first, which exposes the older one until its own deletion arrives.

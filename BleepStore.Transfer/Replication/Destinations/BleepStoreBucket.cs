@@ -22,8 +22,8 @@ internal sealed class BleepStoreBucket(
         "The version was not deleted at the destination, because Object Lock protects it there.";
 
     public const string Hidden =
-        "The destination has a newer version or delete marker that did not come from here. Delete it there and run "
-        + "'bleepstore replication resync', or write the key again.";
+        "The destination has a newer version or delete marker that did not come from here. Delete it there by its "
+        + "version ID and run 'bleepstore replication resync', or write the key again.";
 
     public const string StillServed =
         "After the key was permanently deleted, the destination still served an object that was not replicated from here. "

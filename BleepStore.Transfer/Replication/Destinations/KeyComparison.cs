@@ -24,6 +24,9 @@ internal sealed record ReplicaDifference(
     public const string NotReplicable = "not_replicable";
     public const string Unreadable = "unreadable";
 
+    /// <summary>The two sides match, but the status still counts the key. It is repaired without being reported.</summary>
+    public const string OutdatedStatus = "outdated_status";
+
     /// <summary>The orders of the newer delete markers that must be sent again after the version, newest first.</summary>
     public long[] Markers { get; init; } = [];
 
@@ -55,7 +58,7 @@ internal sealed record ComparisonScope(
 internal sealed class KeyComparison(ComparisonScope scope, string key, Delivery delivery)
 {
     private const string OthersWrite =
-        "Another writer's object is current at the destination. To replace it, delete it there and run resync.";
+        "Another writer's object is current at the destination. To replace it, delete that version there and run resync.";
 
     private readonly DestinationCheck _features = scope.Features;
 
@@ -142,6 +145,13 @@ internal sealed class KeyComparison(ComparisonScope scope, string key, Delivery 
         var isCurrent = version.IsDeleteMarker
             ? newest is not { Copy.IsDeleteMarker: false }
             : ReferenceEquals(found, newest);
+        var wasHidden =
+            version.Replication?.Find(scope.DestinationId) is { Status: ReplicationStatus.Completed, Reason: not null };
+        if (isLatest && isCurrent && wasHidden && difference is null)
+        {
+            return new(ReplicaDifference.OutdatedStatus, version, Detail: "", QueueMode.Attributes);
+        }
+
         return !isLatest || isCurrent || difference is { Kind: not ReplicaDifference.Attributes } ? difference
             : newest is { Listed.IsForeign: true } ? difference ?? new(ReplicaDifference.Current, version, OthersWrite)
             : new(
