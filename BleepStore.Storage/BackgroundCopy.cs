@@ -16,7 +16,7 @@ internal sealed class BackgroundCopy
     };
 
     /// <summary>The limits of a backup or restore. A provider that is open has responded before.</summary>
-    public static readonly TransferLimits Command = TransferLimits.Command with
+    private static readonly TransferLimits Command = TransferLimits.Command with
     {
         Attempts = Move.Attempts,
         RequiresContact = false,
@@ -57,6 +57,11 @@ internal sealed class BackgroundCopy
     /// <summary>Marks the rest of the calling asynchronous method.</summary>
     public static BackgroundCopy Begin(TransferLimits limits, LineRate rate) =>
         Ambient.Value = new BackgroundCopy(limits, rate);
+
+    /// <summary>Marks the rest of the calling asynchronous method as a backup, verification or restore.</summary>
+    /// <param name="bytesPerSecond">The rate, or 0 for none.</param>
+    public static BackgroundCopy BeginCommand(long bytesPerSecond) =>
+        Begin(Command, new LineRate(bytesPerSecond, TimeProvider.System));
 
     /// <summary>Returns the policy that all of this copy's requests to a provider or tier share.</summary>
     public TransferPolicy GetPolicy(object server, TimeProvider time) => _policies.GetOrAdd(server, CreatePolicy, time);

@@ -98,7 +98,8 @@ internal sealed class BackupRunner(
 
         progress.Begin("checking the target");
         target.Line.Limit(settings.BytesPerSecond);
-        TargetProgress.Attach(target, progress);
+        var copy = BackgroundCopy.BeginCommand(target.Line.BytesPerSecond);
+        TargetProgress.Attach(target, copy, progress);
         var repository = new BackupRepository(target);
         await RequirePresentAsync(repository, settings, cancellationToken);
         await RejectOwnBucketAsync(target, cancellationToken);

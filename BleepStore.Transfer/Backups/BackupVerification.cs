@@ -1,5 +1,6 @@
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata.Records;
+using BleepStore.Storage;
 using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Transfer.Backups;
@@ -16,7 +17,8 @@ internal sealed class BackupVerification(BackupRepository repository)
         // List the snapshots before loading the pack catalog. Otherwise, a concurrent backup could add a snapshot whose packs are not
         // in the catalog.
         progress.Begin("metadata");
-        TargetProgress.Attach(repository.Target, progress);
+        var copy = BackgroundCopy.BeginCommand(repository.Target.Line.BytesPerSecond);
+        TargetProgress.Attach(repository.Target, copy, progress);
         var names = await repository.ListSnapshotsAsync(cancellationToken);
         var marked = await repository.Marks.ListAsync(cancellationToken);
         using var catalog = new PackCatalog(repository);

@@ -55,7 +55,8 @@ internal sealed class StoreRestore(
     public async Task RunAsync(SnapshotManifest manifest, CheckRun progress, CancellationToken cancellationToken)
     {
         progress.Begin("metadata");
-        TargetProgress.Attach(repository.Target, progress);
+        var copy = BackgroundCopy.BeginCommand(repository.Target.Line.BytesPerSecond);
+        TargetProgress.Attach(repository.Target, copy, progress);
         using var pending = new BackupBlobSet(keepsIds: true);
         await RestoreRowsAsync(manifest, pending, progress, cancellationToken);
 

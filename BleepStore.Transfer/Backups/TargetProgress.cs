@@ -14,11 +14,9 @@ internal static class TargetProgress
     // The renewals of the lock must not hide that a run has stalled.
     private const int MaxLockBytes = 64;
 
-    /// <summary>Also makes the rest of the calling method a <see cref="BackgroundCopy"/> at the target's rate, for gateway storage and tiers.</summary>
-    public static void Attach(IBackupTarget target, CheckRun progress)
+    /// <summary>Also shows the outages of gateway storage and tiers for which <paramref name="copy"/> waits.</summary>
+    public static void Attach(IBackupTarget target, BackgroundCopy copy, CheckRun progress)
     {
-        var rate = new LineRate(target.Line.BytesPerSecond, TimeProvider.System);
-        var copy = BackgroundCopy.Begin(BackgroundCopy.Command, rate);
         string? forTarget = null;
         copy.OnWaiting = ShowWaiting;
         target.Line.OnWaiting += reason =>

@@ -46,7 +46,7 @@ public sealed class StorageOutageTests(TestServerFixture fixture) : IClassFixtur
     [Part(Parts.Slow)]
     public async Task A_command_waits_five_minutes_for_storage_and_says_so()
     {
-        TargetProgress.Attach(_target, _run);
+        TargetProgress.Attach(_target, BackgroundCopy.BeginCommand(bytesPerSecond: 0), _run);
         var shown = new List<string>();
         BackgroundCopy.Current!.OnWaiting += () => shown.Add(_run.Activity);
 
@@ -67,7 +67,7 @@ public sealed class StorageOutageTests(TestServerFixture fixture) : IClassFixtur
     public async Task A_command_waits_only_once_and_only_for_storage_that_has_responded(bool hasResponded, int minutes)
     {
         var blob = await WriteAsync(_storage);
-        TargetProgress.Attach(_target, _run);
+        TargetProgress.Attach(_target, BackgroundCopy.BeginCommand(bytesPerSecond: 0), _run);
         if (hasResponded)
             await ShouldReadAsync(blob);
         _line.Cut(() => true);
@@ -100,7 +100,7 @@ public sealed class StorageOutageTests(TestServerFixture fixture) : IClassFixtur
     {
         await using var tier = new TestTier("cold", "GLACIER");
         await tier.SetDownAsync(false);
-        TargetProgress.Attach(_target, _run);
+        TargetProgress.Attach(_target, BackgroundCopy.BeginCommand(bytesPerSecond: 0), _run);
         await tier.SetDownAsync(true);
 
         var writing = WriteAsync(tier.Tier);

@@ -1,5 +1,6 @@
 using Amazon.Runtime;
 using BleepStore.Maintenance.Integrity;
+using BleepStore.Storage;
 using BleepStore.Storage.CloudCredentials;
 using BleepStore.Tests.Support.Servers;
 using BleepStore.Transfer.Backups;
@@ -172,7 +173,7 @@ public sealed class TargetOutageTests(TestServerFixture fixture) : IClassFixture
     {
         var run = new CheckRun("backup", DateTimeOffset.UnixEpoch);
         run.Begin(TargetProgress.DataPhase, _data.Length);
-        TargetProgress.Attach(target, run);
+        TargetProgress.Attach(target, BackgroundCopy.BeginCommand(bytesPerSecond: 0), run);
         return run;
     }
 

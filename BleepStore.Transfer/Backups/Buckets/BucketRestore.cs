@@ -9,6 +9,7 @@ using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Rules.Acl;
 using BleepStore.S3.Rules.Tiering;
 using BleepStore.S3.Wire.Protocol;
+using BleepStore.Storage;
 using BleepStore.Transfer.Backups.Salvage;
 using BleepStore.Transfer.Backups.Targets;
 
@@ -60,7 +61,8 @@ internal sealed class BucketRestore(
     )
     {
         progress.Begin("metadata");
-        TargetProgress.Attach(target, progress);
+        var copy = BackgroundCopy.BeginCommand(target.Line.BytesPerSecond);
+        TargetProgress.Attach(target, copy, progress);
         var repository = new BackupRepository(target);
         var manifests = new ManifestSalvage(repository, settings.AllowsPartial);
         var name = await manifests.FindRunAsync(settings.Snapshot, cancellationToken)
