@@ -132,7 +132,7 @@ internal sealed class RemoteBucket
     )
     {
         var call = CreateCall(HttpMethod.Head, version, partNumber, range: null);
-        var (response, headers) = await OpenAsync(call, version, partNumber, cancellationToken);
+        var (_, response, headers) = await OpenAsync(call, version, partNumber, cancellationToken);
         response.Dispose();
         return headers;
     }
@@ -147,8 +147,8 @@ internal sealed class RemoteBucket
     )
     {
         var call = CreateCall(HttpMethod.Get, version, partNumber, range);
-        var (response, headers) = await OpenAsync(call, version, partNumber, cancellationToken);
-        return (await ResumableDownload.OpenAsync(Endpoint, call, response, cancellationToken), headers);
+        var (sent, response, headers) = await OpenAsync(call, version, partNumber, cancellationToken);
+        return (await ResumableDownload.OpenAsync(Endpoint, sent, response, cancellationToken), headers);
     }
 
     private S3Call CreateCall(HttpMethod method, RemoteVersion version, int? partNumber, string? range) =>
@@ -163,7 +163,7 @@ internal sealed class RemoteBucket
             Headers = [range is null ? ("x-amz-checksum-mode", "ENABLED") : ("range", range)],
         };
 
-    private async Task<(HttpResponseMessage Response, RemoteHeaders Headers)> OpenAsync(
+    private async Task<(S3Call Sent, HttpResponseMessage Response, RemoteHeaders Headers)> OpenAsync(
         S3Call call,
         RemoteVersion version,
         int? partNumber,
@@ -173,10 +173,7 @@ internal sealed class RemoteBucket
         HttpResponseMessage response;
         try
         {
-            response = await Endpoint.Line.RunAsync(
-                () => Endpoint.SendAsync(call, cancellationToken),
-                cancellationToken
-            );
+            (call, response) = await RequestStoredBytesAsync(call, version, cancellationToken);
         }
         catch (S3CallException e)
             when (e.Status == HttpStatusCode.BadRequest && partNumber is null && e.Code != "RequestTimeout")
@@ -197,7 +194,35 @@ internal sealed class RemoteBucket
             throw new InvalidDataException("The object changed after it was listed. Run the command again.");
         }
 
-        return (response, headers);
+        return (call, response, headers);
+    }
+
+    /// <summary>Returns the response, and the request with which a download can resume.</summary>
+    private async Task<(S3Call Sent, HttpResponseMessage Response)> RequestStoredBytesAsync(
+        S3Call call,
+        RemoteVersion version,
+        CancellationToken cancellationToken
+    )
+    {
+        var response = await SendAsync(call);
+        if (Endpoint.IsDrives || !Transcoding.MayBeDecompressed(call, response, version))
+        {
+            return (call, response);
+        }
+
+        response.Dispose();
+        var accepting = call with { AcceptsGzip = true };
+        response = await SendAsync(accepting);
+        if (!Transcoding.IsCompressedInTransit(accepting, response, version))
+        {
+            return (Transcoding.IsEncoded(new RemoteHeaders(response)) ? accepting : call, response);
+        }
+
+        response.Dispose();
+        return (call, await SendAsync(call));
+
+        Task<HttpResponseMessage> SendAsync(S3Call request) =>
+            Endpoint.Line.RunAsync(() => Endpoint.SendAsync(request, cancellationToken), cancellationToken);
     }
 
     /// <summary>Describes a version, including its tags and ACL.</summary>

@@ -16,6 +16,9 @@ internal sealed record S3Call(
     /// <summary>Additional headers, with lowercase names.</summary>
     public (string Name, string Value)[] Headers { get; init; } = [];
 
+    /// <summary>Whether to send <c>Accept-Encoding: gzip</c>. The header is not signed, because Google rewrites it.</summary>
+    public bool AcceptsGzip { get; init; }
+
     /// <summary>A buffered request body. Its hash is included in the request signature.</summary>
     public byte[]? Document { get; init; }
 

@@ -198,6 +198,11 @@ internal sealed class S3Endpoint(
         var headers = keys.UseToken ? [.. call.Headers, ("x-amz-security-token", keys.Token)] : call.Headers;
         _signer.Sign(request, payload, signedRegion, (keys.AccessKey, keys.SecretKey), headers);
         request.Headers.TryAddWithoutValidation("User-Agent", UserAgent);
+        if (call.AcceptsGzip)
+        {
+            request.Headers.TryAddWithoutValidation("Accept-Encoding", "gzip");
+        }
+
         // Send "Expect: 100-continue" with a large body. Without this header, the server could reject the request while the body is still
         // being sent, and the client would see only a broken connection.
         if (call.Content?.Headers.ContentLength > ExpectContinueBytes)
