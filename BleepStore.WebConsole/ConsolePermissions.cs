@@ -9,6 +9,7 @@ using BleepStore.S3.Operations;
 using BleepStore.S3.Operations.Access;
 using BleepStore.S3.Operations.Buckets;
 using BleepStore.S3.Operations.Configurations;
+using BleepStore.S3.Operations.Objects;
 using BleepStore.S3.Operations.Service;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Policies;
@@ -33,6 +34,13 @@ internal sealed class ConsolePermissions(
 )
 {
     private const int BucketPageSize = 1000;
+
+    /// <summary>The name under which DeleteObject with a version ID is reported, because that request needs its own permission.</summary>
+    private const string DeleteObjectVersion = "DeleteObjectVersion";
+
+    private static readonly S3Query AnyVersion = new([
+        new QueryParameter(ObjectVersions.Parameter, "null", HasValue: true),
+    ]);
 
     /// <summary>Writes the names of the allowed operations as JSON.</summary>
     /// <param name="context">The context to write the response to.</param>
@@ -65,6 +73,17 @@ internal sealed class ConsolePermissions(
             {
                 allowed.Add(definition.Name);
             }
+        }
+
+        var versionRequest = VerifiedRequest.Verifier.ForObject(
+            request,
+            bucket,
+            sampleRequest.Incoming.Key,
+            AnyVersion
+        );
+        if (record is not null && await IsAllowedAsync(versionRequest, DeleteObject.Definition, cancellationToken))
+        {
+            allowed.Add(DeleteObjectVersion);
         }
 
         var prefix = request.Query["prefix"];

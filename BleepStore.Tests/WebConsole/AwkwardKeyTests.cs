@@ -1,5 +1,3 @@
-using BleepStore.Tests.Support.Http;
-using BleepStore.Tests.Support.Processes;
 using Microsoft.Playwright;
 
 namespace BleepStore.Tests.WebConsole;
@@ -23,14 +21,7 @@ public sealed class AwkwardKeyTests(ConsoleFixture fixture) : ConsoleTest(fixtur
             "..",
             "two//slashes",
         ];
-        await S3.PutBucketVersioningAsync(
-            new()
-            {
-                BucketName = Bucket,
-                VersioningConfig = new() { Status = "Enabled" },
-            },
-            Cancelled
-        );
+        await EnableVersioningAsync();
         foreach (var key in keys)
             await PutRawAsync(key);
 
@@ -61,18 +52,5 @@ public sealed class AwkwardKeyTests(ConsoleFixture fixture) : ConsoleTest(fixtur
         await Page.GetByRole(AriaRole.Heading, new() { Name = "1 task had errors" }).WaitForAsync();
         await Page.GetByText("8 entries removed, 1 failed", new() { Exact = true }).WaitForAsync();
         (await Page.Locator(".tray details li").TextContentAsync()).ShouldStartWith(@"\u0004scan Access denied.");
-    }
-
-    // The SDK would normalize some of the keys.
-    private async Task PutRawAsync(string key)
-    {
-        var endpoint = new Uri(S3.Config.ServiceURL);
-        var path = string.Join('/', key.Split('/').Select(Uri.EscapeDataString));
-        var request = new TestRequest("PUT", $"/{Bucket}/{path}", endpoint.Authority).WithBody("content");
-        new TestSigner(ServerProcess.AccessKey, ServerProcess.SecretKey).SignHeader(
-            request,
-            TimeProvider.System.GetUtcNow()
-        );
-        (await RawConnection.SendAsync(endpoint, request, Cancelled)).Status.ShouldBe(200, path);
     }
 }

@@ -1,5 +1,6 @@
 using System.Net;
 using Amazon.S3;
+using BleepStore.S3.Rules.Policies;
 using BleepStore.Tests.Support.Processes;
 using BleepStore.Tests.WebConsole;
 using Microsoft.Playwright;
@@ -19,8 +20,17 @@ public sealed class ConsoleFixture : IAsyncDisposable
     /// <summary>Its secret.</summary>
     public const string ReaderSecret = "secret-of-reader";
 
+    /// <summary>A user with the permissions of a write key for the test buckets.</summary>
+    public const string Writer = "writer";
+
+    /// <summary>Its secret.</summary>
+    public const string WriterSecret = "secret-of-writer";
+
     /// <summary>A notification target that rejects every event.</summary>
     public const string Closed = "closed";
+
+    /// <summary>A name for the loopback address at which pages are not secure contexts.</summary>
+    public const string InsecureHost = "console.test";
 
     private ServerProcessOptions Options =>
         new()
@@ -38,6 +48,11 @@ public sealed class ConsoleFixture : IAsyncDisposable
                 ["BLEEPSTORE__AUTH__USERS__0__ACCOUNT"] = ServerProcess.AccessKey,
                 ["BLEEPSTORE__AUTH__USERS__0__POLICIES__0"] =
                     """{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["s3:GetObject","s3:ListBucket"],"Resource":"arn:aws:s3:::test-*"}]}""",
+                ["BLEEPSTORE__AUTH__USERS__1__ACCESS_KEY"] = Writer,
+                ["BLEEPSTORE__AUTH__USERS__1__SECRET_KEY"] = WriterSecret,
+                ["BLEEPSTORE__AUTH__USERS__1__ACCOUNT"] = ServerProcess.AccessKey,
+                ["BLEEPSTORE__AUTH__USERS__1__POLICIES__0"] =
+                    $$"""{"Version":"2012-10-17","Statement":[{{string.Join(',', BucketKeyPolicy.CreateStatements(["test-*"], writes: true))}}]}""",
             },
         };
 
@@ -84,7 +99,14 @@ public sealed class ConsoleFixture : IAsyncDisposable
                     ExecutablePath = Chromium,
                     // Chromium's sandbox is unavailable to root.
                     ChromiumSandbox = !Environment.IsPrivilegedProcess,
-                    Args = ["--disable-gpu", "--disable-quic", "--disable-dev-shm-usage"],
+                    Args =
+                    [
+                        "--disable-gpu",
+                        "--disable-quic",
+                        "--disable-dev-shm-usage",
+                        "--no-proxy-server",
+                        $"--host-resolver-rules=MAP {InsecureHost} 127.0.0.1",
+                    ],
                 }
             );
         }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Amazon.S3;
 using Amazon.S3.Model;
+using BleepStore.Tests.Support.Http;
 using BleepStore.Tests.Support.Processes;
 using Deque.AxeCore.Commons;
 using Microsoft.Playwright;
@@ -18,7 +19,7 @@ public abstract class ConsoleTest(ConsoleFixture bed) : IAsyncLifetime
     private IBrowserContext? _context;
 
     /// <summary>The tab that the test looks at.</summary>
-    protected IPage Page { get; private set; } = null!;
+    protected IPage Page { get; set; } = null!;
 
     /// <summary>A client with the root credential.</summary>
     protected AmazonS3Client S3 { get; private set; } = null!;
@@ -42,7 +43,13 @@ public abstract class ConsoleTest(ConsoleFixture bed) : IAsyncLifetime
         await S3.PutBucketAsync(Bucket, Cancelled);
         _context = await browser.NewContextAsync(ContextOptions);
         _context.SetDefaultTimeout((float)TestTimeout.Limit.TotalMilliseconds);
-        Page = await _context.NewPageAsync();
+        await OpenTabAsync();
+    }
+
+    /// <summary>Opens another tab, optionally at a page of the console, and makes it the test's <see cref="Page"/>.</summary>
+    protected async Task<IPage> OpenTabAsync(string? hash = null)
+    {
+        Page = await _context!.NewPageAsync();
         Page.PageError += (_, error) => _errors.Enqueue(error);
         Page.Console += (_, message) =>
         {
@@ -55,6 +62,9 @@ public abstract class ConsoleTest(ConsoleFixture bed) : IAsyncLifetime
                 _errors.Enqueue(message.Text);
             }
         };
+        if (hash is not null)
+            await Page.GotoAsync($"{Console}console/{hash}");
+        return Page;
     }
 
     public async ValueTask DisposeAsync()
@@ -99,6 +109,13 @@ public abstract class ConsoleTest(ConsoleFixture bed) : IAsyncLifetime
         await Page.GetByRole(AriaRole.Navigation, new() { Name = "Main" }).WaitForAsync();
     }
 
+    protected async Task SignOutAsync()
+    {
+        await Button("Account").ClickAsync();
+        await Page.GetByRole(AriaRole.Menuitem, new() { Name = "Sign out" }).ClickAsync();
+        await Page.GetByLabel("Secret key").WaitForAsync();
+    }
+
     /// <summary>Signs in and opens the test's bucket or a folder in it.</summary>
     protected Task OpenBucketAsync(string prefix = "") => SignInAsync($"#/buckets/{Bucket}/objects/{prefix}");
 
@@ -113,6 +130,29 @@ public abstract class ConsoleTest(ConsoleFixture bed) : IAsyncLifetime
             },
             Cancelled
         );
+
+    protected Task EnableVersioningAsync() =>
+        S3.PutBucketVersioningAsync(
+            new()
+            {
+                BucketName = Bucket,
+                VersioningConfig = new() { Status = VersionStatus.Enabled },
+            },
+            Cancelled
+        );
+
+    // The SDK would normalize some keys.
+    protected async Task PutRawAsync(string key, string body = "content")
+    {
+        var endpoint = new Uri(S3.Config.ServiceURL);
+        var path = string.Join('/', key.Split('/').Select(Uri.EscapeDataString));
+        var request = new TestRequest("PUT", $"/{Bucket}/{path}", endpoint.Authority).WithBody(body);
+        new TestSigner(ServerProcess.AccessKey, ServerProcess.SecretKey).SignHeader(
+            request,
+            TimeProvider.System.GetUtcNow()
+        );
+        (await RawConnection.SendAsync(endpoint, request, Cancelled)).Status.ShouldBe(200, path);
+    }
 
     protected async Task<string> ReadAsync(string key)
     {
@@ -131,6 +171,8 @@ public abstract class ConsoleTest(ConsoleFixture bed) : IAsyncLifetime
 
     protected ILocator Button(string name, bool exact = true) =>
         Page.GetByRole(AriaRole.Button, new() { Name = name, Exact = exact });
+
+    protected ILocator Link(string name) => Page.GetByRole(AriaRole.Link, new() { Name = name, Exact = true });
 
     protected ILocator Dialog => Page.GetByRole(AriaRole.Dialog);
 
@@ -178,6 +220,20 @@ public abstract class ConsoleTest(ConsoleFixture bed) : IAsyncLifetime
         }
 
         return barriers;
+    }
+
+    /// <summary>Checks the page's accessibility, and saves a screenshot if <c>BLEEPSTORE_SCREENSHOTS</c> is set.</summary>
+    protected async Task CheckPageAsync(string name)
+    {
+        (await FindBarriersAsync(name)).ShouldBeEmpty();
+        if (Environment.GetEnvironmentVariable("BLEEPSTORE_SCREENSHOTS") is { } folder)
+            await ShowAsync(folder, name);
+    }
+
+    protected async Task ChooseAsync(string item, string action)
+    {
+        await Button($"Actions for {item}").ClickAsync();
+        await Page.GetByRole(AriaRole.Menuitem, new() { Name = action }).ClickAsync();
     }
 
     /// <summary>Saves a screenshot of the page.</summary>

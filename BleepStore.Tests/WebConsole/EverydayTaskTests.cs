@@ -296,17 +296,4 @@ public sealed class EverydayTaskTests(ConsoleFixture fixture) : ConsoleTest(fixt
             },
             Cancelled
         );
-
-    private async Task ChooseAsync(string item, string action)
-    {
-        await Button($"Actions for {item}").ClickAsync();
-        await Page.GetByRole(AriaRole.Menuitem, new() { Name = action }).ClickAsync();
-    }
-
-    private async Task CheckPageAsync(string name)
-    {
-        (await FindBarriersAsync(name)).ShouldBeEmpty();
-        if (Environment.GetEnvironmentVariable("BLEEPSTORE_SCREENSHOTS") is { } folder)
-            await ShowAsync(folder, name);
-    }
 }

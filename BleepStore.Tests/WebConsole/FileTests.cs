@@ -1,7 +1,10 @@
+using System.Globalization;
 using System.IO.Compression;
 using System.Text.RegularExpressions;
+using System.Web;
 using Amazon.S3;
 using Amazon.S3.Model;
+using BleepStore.Tests.Support.Processes;
 using Microsoft.Playwright;
 
 namespace BleepStore.Tests.WebConsole;
@@ -121,33 +124,6 @@ public sealed class FileTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task An_older_version_can_be_restored_or_permanently_deleted()
-    {
-        await S3.PutBucketVersioningAsync(
-            new PutBucketVersioningRequest
-            {
-                BucketName = Bucket,
-                VersioningConfig = new() { Status = VersionStatus.Enabled },
-            },
-            Cancelled
-        );
-        await PutAsync("letter.txt", "first");
-        await PutAsync("letter.txt", "second");
-        await OpenBucketAsync();
-        await OpenAsync("letter.txt");
-        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Restore the version" }).ClickAsync();
-        await Page.GetByText("Restored the version from").WaitForAsync();
-        (await ReadAsync("letter.txt")).ShouldBe("first");
-
-        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Permanently delete version 3" }).ClickAsync();
-        await Dialog.Last.GetByRole(AriaRole.Button, new() { Name = "Delete", Exact = true }).ClickAsync();
-        await Dialog
-            .GetByRole(AriaRole.Button, new() { Name = "Permanently delete version 3" })
-            .WaitForAsync(new() { State = WaitForSelectorState.Detached });
-        (await S3.ListVersionsAsync(Bucket, Cancelled)).Versions.Count.ShouldBe(2);
-    }
-
-    [Fact]
     public async Task A_version_can_get_a_legal_hold_and_a_retention_date()
     {
         var bucket = Bucket + "-lock";
@@ -197,6 +173,51 @@ public sealed class FileTests(ConsoleFixture bed) : ConsoleTest(bed)
 
         await Button("Copy link").ClickAsync();
         await Page.GetByText("Link copied").WaitForAsync();
+    }
+
+    [Fact]
+    public async Task After_a_reload_a_share_link_lasts_for_the_session_and_only_a_longer_one_needs_the_secret()
+    {
+        await PutAsync("photo.txt", "shared");
+        await OpenBucketAsync("photo.txt");
+        await Page.ReloadAsync();
+        await Button("Share").ClickAsync();
+
+        var link = Dialog.GetByLabel("Link", new() { Exact = true });
+        var url = new Uri(await link.InputValueAsync());
+        var query = HttpUtility.ParseQueryString(url.Query);
+        var expiry = DateTimeOffset
+            .ParseExact(query["X-Amz-Date"]!, "yyyyMMdd'T'HHmmssK", CultureInfo.InvariantCulture)
+            .AddSeconds(int.Parse(query["X-Amz-Expires"]!, CultureInfo.InvariantCulture));
+        var sessionEnd = DateTimeOffset.Parse(
+            await Page.EvaluateAsync<string>("JSON.parse(sessionStorage['bleepstore.session']).until"),
+            CultureInfo.InvariantCulture
+        );
+        expiry.ShouldBe(sessionEnd, TimeSpan.FromSeconds(2));
+        (await Dialog.GetByText("can read this file until").InnerTextAsync()).ShouldMatch(
+            @"until \d+ \w+ \d{4}, \d+:\d\d"
+        );
+        using var anybody = new HttpClient();
+        (await anybody.GetStringAsync(url, Cancelled)).ShouldBe("shared");
+        await CheckPageAsync("share-after-reload");
+
+        await Dialog.GetByLabel("Expires after").SelectOptionAsync("7 days");
+        await Dialog.GetByLabel("Secret key for").FillAsync(ServerProcess.SecretKey);
+        await Page.Keyboard.PressAsync("Enter");
+        await Dialog.GetByText("needs your secret key").WaitForAsync(new() { State = WaitForSelectorState.Hidden });
+        (await link.InputValueAsync()).ShouldContain("X-Amz-Expires=604800");
+        (await link.InputValueAsync()).ShouldNotContain("X-Amz-Security-Token");
+    }
+
+    [Fact]
+    public async Task Stacked_dialogs_have_their_own_accessible_names()
+    {
+        await PutAsync("file.txt");
+        await OpenBucketAsync("file.txt");
+        await Button("Edit tags").ClickAsync();
+
+        foreach (var name in (string[])["Edit tags", "file.txt"])
+            (await Page.GetByRole(AriaRole.Dialog, new() { Name = name, Exact = true }).CountAsync()).ShouldBe(1, name);
     }
 
     [Fact]

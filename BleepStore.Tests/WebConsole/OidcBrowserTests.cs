@@ -74,6 +74,11 @@ public sealed class OidcBrowserTests(ConsoleFixture fixture) : ConsoleTest(fixtu
             ).TextAsync()
         ).ShouldBe("text");
 
+        var address = Page.Url;
+        var otherTab = await Page.Context.NewPageAsync();
+        await otherTab.GotoAsync(address);
+        await otherTab.GetByRole(AriaRole.Dialog, new() { Name = "notes.txt" }).WaitForAsync();
+
         await Page.GotoAsync(page + "#/buckets");
         await Page.GetByRole(AriaRole.Link, new() { Name = "homes" }).ClickAsync();
         await Row("ann").GetByRole(AriaRole.Link).ClickAsync();
@@ -84,8 +89,14 @@ public sealed class OidcBrowserTests(ConsoleFixture fixture) : ConsoleTest(fixtu
         await Button("Yes, sign me out").ClickAsync();
         await Button("Continue with Example ID").WaitForAsync();
         (await Page.EvaluateAsync<int>("sessionStorage.length")).ShouldBe(0);
-        await Button("Continue with Example ID").ClickAsync();
-        await Page.GetByPlaceholder("Enter any login").WaitForAsync();
+        await otherTab.GetByText("Continue with Example ID").WaitForAsync();
+
+        await Page.GotoAsync(address);
+        await SignInAtProviderAsync("ann");
+        await Dialog.GetByText("text", new() { Exact = true }).WaitForAsync();
+        await Page.GoBackAsync();
+        await Dialog.WaitForAsync(new() { State = WaitForSelectorState.Detached });
+        await Row("notes.txt").WaitForAsync();
     }
 
     [Fact]

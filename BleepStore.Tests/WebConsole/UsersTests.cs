@@ -223,11 +223,4 @@ public sealed class UsersTests(ConsoleFixture bed) : ConsoleTest(bed)
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Done" }).ClickAsync();
         return shown;
     }
-
-    private async Task SignOutAsync()
-    {
-        await Button("Account").ClickAsync();
-        await Page.GetByRole(AriaRole.Menuitem, new() { Name = "Sign out" }).ClickAsync();
-        await Page.GetByLabel("Secret key").WaitForAsync();
-    }
 }

@@ -1,6 +1,6 @@
 // Entry point: restores the session, loads the page modules and renders the layout.
 import { healthBanner } from './administration/banner.js';
-import { hasRunningTasks, place as tray } from './lib/tasks.js';
+import { abandonTasks, hasRunningTasks, place as tray } from './lib/tasks.js';
 import { ask } from './lib/dialogs.js';
 import { button, fill, h, icon, menu, tool } from './lib/dom.js';
 import { explain, isAbort } from './lib/errors.js';
@@ -11,6 +11,7 @@ import { S3 } from './lib/s3.js';
 import { action, adminRequest } from './lib/session.js';
 import { signIn } from './lib/sign-in.js';
 import { clock } from './lib/sign.js';
+import { askTabs } from './lib/tabs.js';
 
 const brand = () =>
   h(
@@ -37,7 +38,12 @@ for (const type of ['dragover', 'drop'])
 open(await signIn(settings));
 
 function open(session) {
-  session.askSecret = (reason, send) => {
+  session.addEventListener('signed-out', () => {
+    clearPage();
+    location.reload();
+  });
+  session.shareWithTabs();
+  session.askSecret = (reason, send, signal) => {
     const secret = input({
       type: 'password',
       name: 'password',
@@ -50,6 +56,7 @@ function open(session) {
         title: 'Enter your secret key',
         text: reason,
         action: 'Continue',
+        signal,
         send: async () => {
           await send(secret.value.trim());
           return true;
@@ -116,11 +123,12 @@ function open(session) {
   document.body.replaceChildren(shell);
 
   let isFirst = true;
-  const refresh = start(pages, async (page, params, signal) => {
+  const refresh = start(pages, async (page, params, signal, onNavigation) => {
     const context = {
       ...shared,
       params,
       signal,
+      onNavigation,
       page,
       tabs: may => tabsOf(pages, page, params, may),
       refresh: () => refresh(),
@@ -171,20 +179,28 @@ function refreshWhenReachable(refresh, signal) {
   signal.addEventListener('abort', () => clearInterval(timer));
 }
 
+/** Prepares to unload a signed-out page. The browser must not offer to stay on it. */
+function clearPage() {
+  abandonTasks();
+  document.body.replaceChildren();
+}
+
 function account(session) {
   const end = async () => {
+    const isBusy = hasRunningTasks() || (await askTabs()).some(tab => tab.isBusy);
     if (
-      hasRunningTasks() &&
+      isBusy &&
       !(await ask({
         title: 'Cancel running tasks?',
-        text: 'Signing out cancels uploads and other tasks in progress.',
+        text: 'Signing out cancels uploads and other tasks in progress, in all tabs.',
         action: 'Sign out',
         look: 'danger',
       }))
     )
       return;
     const { signOutUrl } = session;
-    session.end();
+    session.signOut();
+    clearPage();
     location.replace(signOutUrl ?? './');
   };
   const more = tool('Account', 'more', () => menu(more, [['Sign out', 'exit', end]]), { 'aria-haspopup': 'menu' });

@@ -88,7 +88,7 @@ export const contents = (place, changed) =>
     actions: [
       place.may('ListObjectVersions') && ['Space used', () => showSpace(place.s3, place.bucket, '')],
       place.may('ListObjectVersions') &&
-        place.may('DeleteObject') && [
+        place.may('DeleteObjectVersion') && [
           'Empty',
           async () => {
             await askRemoval(place, false, changed);

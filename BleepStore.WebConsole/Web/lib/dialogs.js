@@ -3,14 +3,19 @@ import { h, tool } from './dom.js';
 import { visible } from './format.js';
 import { field, form, input } from './forms.js';
 
-/** Opens a dialog and returns a function that closes it. `look` is '' (centered) or 'sheet' (side panel). `tools` go in the header. */
-export function open({ title, look = '', closed, tools }, ...children) {
-  const heading = h('h2', { id: 'dialog-title', tabindex: '-1' }, visible(title));
+let last = 0;
+
+/**
+ * Opens a dialog and returns a function that closes it. Aborting `signal` also closes it.
+ * `look` is '' (centered) or 'sheet' (side panel). `tools` go in the header.
+ */
+export function open({ title, look = '', closed, tools, signal }, ...children) {
+  const heading = h('h2', { id: `dialog-title-${++last}`, tabindex: '-1' }, visible(title));
   const dialog = h(
     'dialog',
     {
       class: look,
-      'aria-labelledby': 'dialog-title',
+      'aria-labelledby': heading.id,
       onclose: () => {
         dialog.remove();
         closed?.();
@@ -31,11 +36,16 @@ export function open({ title, look = '', closed, tools }, ...children) {
   document.body.append(dialog);
   dialog.showModal();
   (dialog.querySelector('[autofocus]') ?? heading).focus();
+  signal?.addEventListener('abort', () => dialog.close());
   return () => dialog.close();
 }
 
+export function closeDialogs() {
+  for (const dialog of document.querySelectorAll('dialog[open]')) dialog.close();
+}
+
 /** Opens a form dialog that displays errors thrown by `send`. Resolves to the result of `send`, or undefined if dismissed. It stays open if that result is false. */
-export function ask({ title, text, action, look, send = () => true }, ...children) {
+export function ask({ title, text, action, look, signal, send = () => true }, ...children) {
   return new Promise(resolve => {
     let answer;
     const submit = async () => {
@@ -45,18 +55,19 @@ export function ask({ title, text, action, look, send = () => true }, ...childre
       return close();
     };
     const close = open(
-      { title, closed: () => resolve(answer) },
+      { title, signal, closed: () => resolve(answer) },
       form({ action, look, cancel: () => close(), send: submit }, text && h('p', {}, text), ...children),
     );
   });
 }
 
-/** Prompts for a single text value. */
-export function askText({ label, hint, value = '', send, ...options }, attributes = {}) {
+/** Prompts for a single text value. `note` is an element to show below the field. */
+export function askText({ label, hint, note, value = '', send, ...options }, attributes = {}) {
   const control = input({ required: true, autofocus: true, value, ...attributes });
   return ask(
     { ...options, send: async () => (await send?.(control.value)) ?? control.value },
     field(label, control, hint),
+    note,
   );
 }
 

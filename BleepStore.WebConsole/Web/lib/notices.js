@@ -53,6 +53,18 @@ export async function copyText(control, done) {
   say(done);
 }
 
+/** Copies text that no field shows. */
+export async function copyValue(value, done) {
+  const focused = document.activeElement;
+  const control = h('input', { class: 'unseen', readonly: true, 'aria-label': 'Text to copy', value });
+
+  // Nothing outside the topmost dialog can be selected.
+  ([...document.querySelectorAll('dialog[open]')].at(-1) ?? document.body).append(control);
+  await copyText(control, done);
+  control.remove();
+  focused?.focus();
+}
+
 /** Wraps an action so that its errors are shown as toasts. */
 export const attempt =
   act =>

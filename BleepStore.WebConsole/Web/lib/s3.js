@@ -1,7 +1,7 @@
 // The console's S3 client.
 import { request, withRetries } from './http.js';
 import { adminRequest, endpoint, home } from './session.js';
-import { base64, encode, presigned, sha256, signed } from './sign.js';
+import { base64, clock, encode, presigned, sha256, signed, urlPathOf } from './sign.js';
 import { all, decoded, element, text } from './xml.js';
 
 const pathOf = (bucket, key) =>
@@ -11,11 +11,13 @@ const DELETE_BATCH_SIZE = 1000;
 export class S3 {
   #session;
   #shareEndpoint;
+  #publicEndpoint;
   #region;
 
   constructor(session, settings) {
     this.#session = session;
     this.#shareEndpoint = new URL(settings.endpoint, document.baseURI).href.replace(/\/$/, '');
+    this.#publicEndpoint = settings.s3;
     this.#region = settings.region;
   }
 
@@ -26,9 +28,9 @@ export class S3 {
     return this.#region;
   }
 
-  /** The longest lifetime of a share link in seconds. Without a long-term key, a link ends with the session. */
-  get maxShareSeconds() {
-    return this.#session.isFederated ? this.#session.secondsLeft : Infinity;
+  /** The URL at which anyone can read a public file, or the files in a public folder. */
+  publicUrl(bucket, { key, version }) {
+    return this.#publicEndpoint + urlPathOf(pathOf(bucket, key)) + (version ? `?versionId=${encode(version)}` : '');
   }
 
   /** Sends a signed request. String bodies include a SHA-256 checksum. */
@@ -333,15 +335,18 @@ export class S3 {
     return this.#link(await this.#session.keys(), bucket, key, { version, type, name, seconds: 900 });
   }
 
-  /** Creates a share link. A presigned URL expires with its credentials, so this prefers the long-term key and prompts for it if needed. */
+  /**
+   * Creates a share link, and returns { url, until }. Without `seconds`, the link lasts as long as the temporary credentials.
+   * A presigned URL expires with its credentials, so a longer link needs the long-term key, and may prompt for it.
+   */
   async share(bucket, key, { version, seconds, name }) {
-    const keys = await this.#session.keys(),
-      outlasts = Date.parse(keys.until) - Date.now() < seconds * 1000;
-    const own =
-      this.#session.hasLongTermKey || outlasts
-        ? await this.#session.signingKey('Your secret key is required to create a link that outlasts this session.')
-        : keys;
-    return this.#link(own, bucket, key, { version, name, seconds, base: this.#shareEndpoint });
+    const session = this.#session;
+    let keys = await session.keys();
+    if (seconds && (session.hasLongTermKey || seconds > session.secondsLeft))
+      keys = await session.signingKey('Your secret key is required to create a link that outlasts this session.');
+    const lifetime = Math.min(seconds ?? Infinity, keys.token ? session.secondsLeft : Infinity);
+    const url = this.#link(keys, bucket, key, { version, name, seconds: lifetime, base: this.#shareEndpoint });
+    return { url, until: +clock.now() + lifetime * 1000 };
   }
 
   /** Creates a presigned URL for the ZIP download endpoint on the admin listener. */

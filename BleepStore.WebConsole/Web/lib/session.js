@@ -1,8 +1,11 @@
-// The sign-in session. The user's access key is exchanged for temporary credentials, which survive a page reload. The long-term secret stays in memory
-// only. It renews the session and signs IAM requests, admin requests and long-lived share links.
+// The sign-in session. The user's access key is exchanged for temporary credentials, which survive a page reload and are shared with the
+// other tabs. The long-term secret stays in this page's memory. It renews the session and signs IAM requests, admin requests and long-lived share links.
 // An OpenID Connect or directory sign-in has no long-term secret. Its session signs everything and ends when it expires.
 import { request, RequestError } from './http.js';
+import { lastSignOut, loadKeys, onPossibleSignOut, recordSignOut, removeKeys, storeKeys } from './session-storage.js';
 import { clock, signed } from './sign.js';
+import { announce, askTabs, onAnnouncement, onQuestion } from './tabs.js';
+import { hasRunningTasks } from './tasks.js';
 import { text } from './xml.js';
 
 /** The admin listener's base URL. It may include a proxy's path prefix, which is not signed. */
@@ -11,8 +14,7 @@ export const home = new URL('..', document.baseURI).href.slice(0, -1);
 /** The S3, IAM and STS endpoint on the admin listener. Its path is not signed either. */
 export const endpoint = `${home}/console/s3`;
 
-const STORAGE_KEY = 'bleepstore.session',
-  FORM = 'application/x-www-form-urlencoded',
+const FORM = 'application/x-www-form-urlencoded',
   RENEWAL_MARGIN = 60_000;
 
 /** Calls an IAM or STS action. The request is unsigned if `keys` is undefined. */
@@ -72,6 +74,11 @@ const succeeds = async promise => {
   }
 };
 
+const isExpiring = keys => Date.parse(keys.until) - clock.now() < RENEWAL_MARGIN;
+const isSignedOut = keys => (keys.lastSignOut ?? '') !== lastSignOut();
+const isForThisConsole = keys => !!keys?.features && keys.endpoint === endpoint && !isSignedOut(keys);
+
+/** Dispatches 'renewed' when it gets new credentials, and 'signed-out' when another tab signs out. */
 export class Session extends EventTarget {
   #settings;
   #longTermKey;
@@ -79,15 +86,16 @@ export class Session extends EventTarget {
   #renewing;
   #asking;
   #timer;
+  #ended = new AbortController();
 
-  /** Prompts for the secret key; set by app.js. Resolves to a falsy value if the user cancels. */
-  askSecret = () => undefined;
+  /** Prompts for the secret key; set by app.js. Resolves to a falsy value if the user cancels or the signal is aborted. */
+  askSecret = async () => undefined;
 
   constructor(settings, keys, longTermKey) {
     super();
     this.#settings = settings;
     this.#longTermKey = longTermKey;
-    this.#store(keys);
+    this.#store({ ...keys, endpoint, lastSignOut: keys.lastSignOut ?? lastSignOut() });
   }
 
   /** Signs in with an access key. Throws if the credentials are rejected. */
@@ -144,21 +152,55 @@ export class Session extends EventTarget {
     });
   }
 
-  /** Removes a stored session that could not be restored. Returns true if there was one. */
+  /** Removes a stored session that could not be restored. Returns true if there was one, and the user did not sign out. */
   static clearExpired() {
-    const wasStored = sessionStorage.getItem(STORAGE_KEY) !== null;
-    sessionStorage.removeItem(STORAGE_KEY);
-    return wasStored;
+    const keys = removeKeys();
+    return !!keys && !isSignedOut(keys);
   }
 
   /** Restores the session after a page reload. Returns undefined if there is no valid session. */
   static restore(settings) {
-    const keys = JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? 'null');
-    return keys?.features &&
-      keys.endpoint === endpoint &&
-      Date.parse(keys.until) - clock.now() > (keys.isFederated ? RENEWAL_MARGIN : 0)
-      ? new Session(settings, keys)
-      : undefined;
+    const keys = loadKeys();
+    if (!isForThisConsole(keys)) return undefined;
+    const isOver = keys.isFederated ? isExpiring(keys) : Date.parse(keys.until) <= clock.now();
+    return isOver ? undefined : new Session(settings, keys);
+  }
+
+  /** Checks another tab's credentials. That tab may not have noticed that the server no longer accepts them. */
+  static async canJoin(keys) {
+    if (!isForThisConsole(keys) || isExpiring(keys)) return false;
+    return action(keys, 'sts', 'GetCallerIdentity').then(
+      () => true,
+      e => ![400, 403].includes(e.status),
+    );
+  }
+
+  /** Offers the temporary credentials to the other tabs, and follows their renewals and sign-outs. */
+  shareWithTabs() {
+    const { signal } = this.#ended;
+    const answer = () => {
+      this.#announce();
+
+      // The renewal timer is late after the computer has slept. If this renewal fails, the other tab prompts for the secret.
+      if (this.#longTermKey) this.keys().catch(() => {});
+    };
+    const adopt = ({ keys }) => {
+      const isSameUser = isForThisConsole(keys) && keys.accessKey === this.accessKey;
+      if (isSameUser && Date.parse(keys.until) > Date.parse(this.#keys.until)) this.#store(keys);
+    };
+    const checkSignOut = () => {
+      if (!isSignedOut(this.#keys)) return;
+      this.#end();
+      this.dispatchEvent(new Event('signed-out'));
+    };
+    onQuestion(answer, signal);
+    onAnnouncement(adopt, signal);
+    onPossibleSignOut(checkSignOut, signal);
+    this.#announce();
+  }
+
+  #announce() {
+    announce({ keys: this.#keys, isBusy: hasRunningTasks() });
   }
 
   get accessKey() {
@@ -215,7 +257,8 @@ export class Session extends EventTarget {
 
   /** Returns the temporary credentials, renewing them first if they are about to expire. Renewal may prompt for the secret key. */
   async keys() {
-    if (Date.parse(this.#keys.until) - clock.now() < RENEWAL_MARGIN) {
+    this.#ended.signal.throwIfAborted();
+    if (isExpiring(this.#keys)) {
       this.#renewing ??= this.#renew().finally(() => {
         this.#renewing = undefined;
       });
@@ -232,12 +275,9 @@ export class Session extends EventTarget {
   /** Returns the long-term key, prompting for the secret if the page was reloaded. A federated session returns its temporary credentials. */
   async signingKey(reason) {
     if (this.isFederated) return this.keys();
-    this.#asking ??= this.#longTermKey
-      ? undefined
-      : this.#ask(reason).finally(() => {
-          this.#asking = undefined;
-        });
-    await this.#asking;
+    this.#ended.signal.throwIfAborted();
+    if (!this.#longTermKey) await this.#ask(reason);
+    if (!this.#longTermKey) throw new DOMException('Not signed in', 'AbortError');
     return this.#longTermKey;
   }
 
@@ -246,42 +286,60 @@ export class Session extends EventTarget {
     return !!this.#longTermKey;
   }
 
-  end() {
+  /** Ends the session in every tab. */
+  signOut() {
+    this.#end();
+    recordSignOut();
+  }
+
+  #end() {
+    this.#ended.abort();
     clearTimeout(this.#timer);
-    sessionStorage.removeItem(STORAGE_KEY);
+    removeKeys();
     this.#longTermKey = undefined;
   }
 
-  async #ask(reason) {
-    const secret = await this.askSecret(reason, async value => {
-      const longTermKey = { id: this.accessKey, secret: value, region: this.#settings.region };
-      this.#store({ ...this.#keys, ...(await newKeys(longTermKey)) });
+  #ask(reason, signal) {
+    const send = async secret => {
+      const longTermKey = { id: this.accessKey, secret, region: this.#settings.region };
+      await this.#renewWith(longTermKey);
       this.#longTermKey = longTermKey;
+    };
+    this.#asking ??= this.askSecret(reason, send, signal).finally(() => {
+      this.#asking = undefined;
     });
-    if (!secret) throw new DOMException('Not signed in', 'AbortError');
+    return this.#asking;
   }
 
   async #renew() {
-    if (this.isFederated) {
-      location.reload();
-      throw new DOMException('The session has expired', 'AbortError');
-    }
-    if (!this.#longTermKey) {
-      try {
-        await this.signingKey('Your session has expired.');
-      } catch (e) {
-        this.end();
-        location.reload();
-        throw e;
-      }
+    if (this.#longTermKey) {
+      await this.#renewWith(this.#longTermKey);
       return;
     }
-    this.#store({ ...this.#keys, ...(await newKeys(this.#longTermKey)) });
+    if (!this.isFederated) {
+      // Another tab may hold the secret. Its renewal also dismisses the prompt.
+      const renewed = new AbortController();
+      this.addEventListener('renewed', () => renewed.abort(), { once: true });
+      await askTabs();
+      if (!renewed.signal.aborted) await this.#ask('Your session has expired.', renewed.signal);
+      if (renewed.signal.aborted) return;
+      this.#end();
+    }
+    location.reload();
+    throw new DOMException('The session has expired', 'AbortError');
+  }
+
+  async #renewWith(longTermKey) {
+    const renewed = await newKeys(longTermKey);
+    this.#ended.signal.throwIfAborted();
+    this.#store({ ...this.#keys, ...renewed });
+    this.#announce();
   }
 
   #store(keys) {
+    const isRenewal = keys.token !== this.#keys?.token;
     this.#keys = keys;
-    sessionStorage.setItem(STORAGE_KEY, JSON.stringify({ ...keys, endpoint }));
+    storeKeys(keys);
     clearTimeout(this.#timer);
     const left = Date.parse(keys.until) - clock.now();
 
@@ -290,11 +348,12 @@ export class Session extends EventTarget {
       () => {
         if (this.#longTermKey)
           this.#renew().catch(() => {
-            this.#timer = setTimeout(() => this.#store(this.#keys), RENEWAL_MARGIN);
+            if (this.#longTermKey) this.#timer = setTimeout(() => this.#store(this.#keys), RENEWAL_MARGIN);
           });
       },
       Math.min(left / 2, 2 ** 31 - 1),
     );
+    if (isRenewal) this.dispatchEvent(new Event('renewed'));
   }
 }
 

@@ -4,13 +4,21 @@ import { explain } from './errors.js';
 import { field, form, input, select } from './forms.js';
 import { finishSignIn, startSignIn } from './oidc.js';
 import { Session } from './session.js';
+import { askTabs, onAnnouncement } from './tabs.js';
 
 const LINK = '#sign-in?';
 
-/** Resolves to a session: one from a sign-in link or a completed OpenID Connect redirect, the stored one, or one from the sign-in page. */
+// Opening a sign-in link in a tab that shows the console changes only the fragment. This listener precedes the router's.
+addEventListener('hashchange', e => {
+  if (!location.hash.startsWith(LINK)) return;
+  e.stopImmediatePropagation();
+  location.reload();
+});
+
+/** Resolves to a session from a sign-in link, a completed OpenID Connect redirect, this tab's storage, another tab or the sign-in page. */
 export async function signIn(settings) {
+  const link = takeLink();
   try {
-    const link = takeLink();
     if (link) return await Session.begin(settings, link.get('access_key') ?? '', link.get('secret_key') ?? '');
     const identity = settings.oidc && (await finishSignIn());
     if (identity)
@@ -18,12 +26,30 @@ export async function signIn(settings) {
         ? Session.assumeRole(settings, identity, identity.roles[0])
         : chooseRole(settings, identity));
   } catch (e) {
-    return Session.restore(settings) ?? showSignIn(settings, explain(e));
+    // An earlier session would hide a link's failure, and may belong to a different user.
+    return (!link && Session.restore(settings)) || showSignIn(settings, explain(e));
   }
-  return (
-    Session.restore(settings) ??
-    showSignIn(settings, Session.clearExpired() ? 'Your session has expired. Sign in again.' : '')
-  );
+  return Session.restore(settings) ?? joinOrSignIn(settings);
+}
+
+async function joinOrSignIn(settings) {
+  const message = Session.clearExpired() ? 'Your session has expired. Sign in again.' : '';
+  const states = await askTabs();
+
+  // A tab that answers late, or signs in later, replaces the sign-in page.
+  const stop = new AbortController();
+  const announced = new Promise(resolve => {
+    onAnnouncement(async ({ keys }) => {
+      if ((await Session.canJoin(keys)) && !stop.signal.aborted) resolve(keys);
+    }, stop.signal);
+  });
+  try {
+    for (const { keys } of states) if (await Session.canJoin(keys)) return new Session(settings, keys);
+    const joined = announced.then(keys => new Session(settings, keys));
+    return await Promise.race([joined, showSignIn(settings, message)]);
+  } finally {
+    stop.abort();
+  }
 }
 
 // The Aspire dashboard links to a development server with its credentials in the fragment, which browsers do not send.

@@ -77,7 +77,7 @@ const queryOf = pairs =>
     .join('&');
 
 // Browsers remove "." and ".." segments from a URL. Encoding the key's slashes hides them, and does not change the signature.
-function urlPathOf(path) {
+export function urlPathOf(path) {
   if (!/\/\.\.?(\/|$)/.test(path)) return path;
   const [, bucket, ...segments] = path.split('/'),
     key = segments.join('%2F');

@@ -199,6 +199,10 @@ function line(task) {
   text.textContent = isBusy(task) ? `${task.text}${left}` : task.text;
 }
 
-addEventListener('beforeunload', e => {
+function confirmLeaving(e) {
   if (hasRunningTasks()) e.preventDefault();
-});
+}
+addEventListener('beforeunload', confirmLeaving);
+
+/** Lets the page unload without a question, although tasks are running. */
+export const abandonTasks = () => removeEventListener('beforeunload', confirmLeaving);

@@ -7,6 +7,7 @@ import { field, select } from '../lib/forms.js';
 import { attempt, say } from '../lib/notices.js';
 import { run } from '../lib/tasks.js';
 import { copyObject } from './copy.js';
+import { publicNameWarning } from './public-name.js';
 import { restore as restoreItems, restoreWhere } from './restore.js';
 
 const CONCURRENT_COPIES = 4,
@@ -60,7 +61,8 @@ export const remove = attempt(async (s3, bucket, items, { checkVersioning, chang
 export const restore = (s3, bucket, items, { changed }) =>
   restoreItems(s3, bucket, items, { name: describe(items), changed });
 
-export const rename = (s3, bucket, item, { changed }) => {
+export const rename = (s3, bucket, item, { may, changed }) => {
+  const warning = publicNameWarning({ s3, bucket, may }, [item]);
   const old = nameOf(item),
     parent = item.key.slice(0, item.key.length - old.length - (item.isFolder ? 1 : 0));
   return askText(
@@ -68,10 +70,12 @@ export const rename = (s3, bucket, item, { changed }) => {
       title: `Rename ${old}`,
       label: 'Name',
       value: old,
+      note: warning.element,
       action: 'Rename',
       send: async name => {
         const to = parent + name + (item.isFolder ? '/' : '');
-        if (to === item.key) return;
+        if (to === item.key) return true;
+        if (!(await warning.wasShown())) return false;
         await requireUnusedName(s3, bucket, to);
         transfer(s3, bucket, [item], {
           bucket,
@@ -80,6 +84,7 @@ export const rename = (s3, bucket, item, { changed }) => {
           title: `Rename ${old} to ${name}`,
           changed,
         });
+        return true;
       },
     },
     {
@@ -95,7 +100,8 @@ async function requireUnusedName(s3, bucket, key) {
 }
 
 /** Prompts for a destination folder, then copies or moves the items. */
-export async function copyOrMove(s3, bucket, prefix, items, isMove, { changed }) {
+export async function copyOrMove(s3, bucket, prefix, items, isMove, { may, changed }) {
+  const warning = isMove && publicNameWarning({ s3, bucket, may }, items);
   const verb = isMove ? 'Move' : 'Copy';
   let place = { bucket, prefix };
   const picker = await folderPicker(s3, place, chosen => {
@@ -110,6 +116,7 @@ export async function copyOrMove(s3, bucket, prefix, items, isMove, { changed })
           throw new Error('A folder cannot be copied or moved into itself.');
         if (place.bucket === bucket && place.prefix === prefix)
           throw new Error(`The destination is the same as the source. Choose another folder.`);
+        if (warning && !(await warning.wasShown())) return false;
         for (const item of items)
           await requireUnusedName(s3, place.bucket, place.prefix + item.key.slice(prefix.length));
         transfer(s3, bucket, items, {
@@ -123,6 +130,7 @@ export async function copyOrMove(s3, bucket, prefix, items, isMove, { changed })
       },
     },
     picker,
+    warning && warning.element,
   );
 }
 

@@ -1,18 +1,20 @@
 // The file details panel: preview, properties, metadata, tags, Object Lock and versions.
 import { ask, confirm, open } from '../lib/dialogs.js';
-import { button, fill, h, menu, tool } from '../lib/dom.js';
+import { button, fill, h, icon, menu, tool } from '../lib/dom.js';
 import { download } from '../lib/download.js';
 import { onConflict, pairsText, saveEdit } from '../lib/edits.js';
 import { explain, isAbort } from '../lib/errors.js';
 import { bytes, date, number, visible } from '../lib/format.js';
 import { check, field, input, select } from '../lib/forms.js';
-import { attempt, fail, say } from '../lib/notices.js';
+import { attempt, say } from '../lib/notices.js';
 import { pairs } from '../panels/fields.js';
 import { copyOrMove, nameOf, remove, rename } from './actions.js';
 import { archivedNotice, isArchived, restoredUntil } from './archived.js';
 import { copyObject, metadataOf } from './copy.js';
 import { preview } from './preview.js';
+import { copyUrl } from './public.js';
 import { share } from './share.js';
+import { versionList } from './versions.js';
 
 /** Downloads a file. Sends HEAD first, because errors in the download frame would be invisible. */
 export const save = attempt(async (s3, bucket, item) => {
@@ -22,86 +24,105 @@ export const save = attempt(async (s3, bucket, item) => {
 });
 
 /**
- * Opens the details panel.
- * @param place  { s3, bucket, prefix, isVersioned, checkVersioning, hasLock, may, changed }
- * @param step   offset => the file at that offset from this one in the list
+ * Opens the details panel. Returns `close`, and `drawSteps`, which must be called when the list has changed.
+ * @param place       { s3, session, bucket, prefix, isVersioned, checkVersioning, hasLock, may, changed }
+ * @param navigation  { neighbor, replace, push, closed }. `neighbor` returns the listed file at an offset from this one.
+ *                    `replace` shows another file instead of this one, and `push` shows another file until its panel is closed
  */
-export function openFile(place, item, step = () => undefined) {
-  const { s3, bucket } = place,
-    stop = new AbortController(),
-    body = h('div', { class: 'stack file' });
-  const go = by => {
-    close();
-    openFile(place, step(by), n => step(n + by));
+export function openFile(place, item, { neighbor, replace, push, closed }) {
+  const stop = new AbortController();
+  const body = h('div', { class: 'stack file', 'aria-busy': 'true' });
+  const step = offset => neighbor(offset) && replace(neighbor(offset));
+  const previous = tool('Previous file', 'left', () => step(-1));
+  const next = tool('Next file', 'right', () => step(1));
+  const drawSteps = () => {
+    previous.disabled = !neighbor(-1);
+    next.disabled = !neighbor(1);
+    for (const arrow of [previous, next]) arrow.hidden = previous.disabled && next.disabled;
   };
-  const tools = [
-    ['Previous file', 'left', -1],
-    ['Next file', 'right', 1],
-  ].map(
-    ([label, iconName, by]) => (step(by) || step(-by)) && tool(label, iconName, () => go(by), { disabled: !step(by) }),
-  );
-  const close = open({ title: nameOf(item), look: 'sheet', closed: () => stop.abort(), tools }, body);
-  const reload = () => show(item).catch(fail);
-  onConflict(reload, stop.signal);
-  const show = async item => {
-    const headers = await s3.head(bucket, item.key, item.version, stop.signal),
-      full = { ...item, size: +headers['content-length'], modified: headers['last-modified'] };
-    const closing = {
-      ...place,
-      changed: () => {
-        close();
-        place.changed();
-      },
-    };
-    const { may } = place,
-      more = tool(
-        'More actions',
-        'more',
-        () =>
-          menu(more, [
-            may('PutObject') && may('DeleteObject') && ['Rename', 'edit', () => rename(s3, bucket, item, closing)],
-            ['Copy to…', 'copy', () => copyOrMove(s3, bucket, place.prefix, [item], false, place)],
-            may('DeleteObject') && [
-              'Move to…',
-              'move',
-              () => copyOrMove(s3, bucket, place.prefix, [item], true, closing),
-            ],
-            may('DeleteObject') && ['Delete', 'trash', () => remove(s3, bucket, [item], closing), 'danger'],
-          ]),
-        { 'aria-haspopup': 'menu' },
-      );
-    fill(
-      body,
-      (await isArchived(s3, bucket, item, headers))
-        ? archivedNotice(place, item, reload)
-        : preview(s3, bucket, full, headers['content-type'], stop.signal),
-      h(
-        'div',
-        { class: 'actions' },
-        button('Download', () => save(s3, bucket, item), { icon: 'download', look: 'main' }),
-        button('Share', () => share(s3, bucket, item), { icon: 'link' }),
-        !item.version && more,
-      ),
-      properties(full, headers, bucket),
-      metadata(place, full, headers, reload),
-      may('GetObjectTagging') && tags(place, item, headers, stop.signal, reload),
-      place.hasLock && protection(place, item, headers, reload),
-      (place.isVersioned || headers['x-amz-version-id']) &&
-        !item.version &&
-        may('ListObjectVersions') &&
-        versions(place, item, stop.signal),
-    );
+  drawSteps();
+  const ended = () => {
+    stop.abort();
+    closed();
   };
+  const close = open({ title: nameOf(item), look: 'sheet', closed: ended, tools: [previous, next] }, body);
   body.closest('dialog').addEventListener('keydown', e => {
-    const by = { ArrowLeft: -1, ArrowRight: 1 }[e.key];
-    if (by && !e.target.closest('input, select, textarea, video, audio, pre') && step(by)) go(by);
+    // Alt+Left and Command+Left are the browser's Back.
+    const offset = !e.altKey && !e.metaKey && { ArrowLeft: -1, ArrowRight: 1 }[e.key];
+    if (offset && !e.target.closest('input, select, textarea, video, audio, pre')) step(offset);
   });
-  body.setAttribute('aria-busy', 'true');
-  show(item)
-    .catch(e => {
-      if (!isAbort(e)) fill(body, h('p', { role: 'alert' }, explain(e)));
-    })
-    .finally(() => body.setAttribute('aria-busy', 'false'));
+
+  // A failure replaces the content too, because the file that was shown may be gone.
+  let latest;
+  const reload = async () => {
+    const loading = loadContent(place, item, { signal: stop.signal, reload, close, push }).catch(
+      e => !isAbort(e) && h('p', { role: 'alert' }, explain(e)),
+    );
+    latest = loading;
+    const content = await loading;
+    if (loading !== latest) return;
+    fill(body, content);
+    body.setAttribute('aria-busy', 'false');
+  };
+  onConflict(reload, stop.signal);
+  reload();
+  return { close, drawSteps };
+}
+
+async function loadContent(place, item, { signal, reload, close, push }) {
+  const { s3, bucket, may } = place;
+  const [headers, [marks]] = await Promise.all([
+    s3.head(bucket, item.key, item.version, signal),
+    s3.marks(bucket, [item], signal).catch(() => [{}]),
+  ]);
+  const full = { ...item, size: +headers['content-length'], modified: headers['last-modified'] };
+  const hasVersions = (place.isVersioned || headers['x-amz-version-id']) && may('ListObjectVersions');
+  return [
+    item.version && versionNotice(full, push),
+    (await isArchived(s3, bucket, item, headers))
+      ? archivedNotice(place, item, reload)
+      : preview(s3, bucket, full, headers['content-type'], signal),
+    h(
+      'div',
+      { class: 'actions' },
+      button('Download', () => save(s3, bucket, item), { icon: 'download', look: 'main' }),
+      button('Share', () => share(place, item), { icon: 'link' }),
+      marks.public && button('Copy URL', () => copyUrl(place, item), { icon: 'globe' }),
+      !item.version && moreActions(place, item, close),
+    ),
+    properties(full, headers, bucket, marks.public && s3.publicUrl(bucket, item)),
+    metadata(place, full, headers, reload),
+    may('GetObjectTagging') && tags(place, item, headers, signal, reload),
+    place.hasLock && protection(place, item, headers, reload),
+    hasVersions && !item.version && section('Versions', true, versionList(place, item, { signal, view: push, reload })),
+  ];
+}
+
+const versionNotice = ({ key, modified }, push) =>
+  h(
+    'div',
+    { class: 'banner' },
+    icon('history'),
+    h('p', {}, `Version from ${date(modified)}`),
+    button('Show current', () => push({ key })),
+  );
+
+function moreActions(place, item, close) {
+  const { s3, bucket, prefix, may } = place;
+  const changed = () => {
+    close();
+    place.changed();
+  };
+  const closing = { ...place, changed };
+  const showMenu = () =>
+    menu(more, [
+      may('PutObject') && may('DeleteObject') && ['Rename', 'edit', () => rename(s3, bucket, item, closing)],
+      ['Copy to…', 'copy', () => copyOrMove(s3, bucket, prefix, [item], false, place)],
+      may('DeleteObject') && ['Move to…', 'move', () => copyOrMove(s3, bucket, prefix, [item], true, closing)],
+      may('DeleteObject') && ['Delete', 'trash', () => remove(s3, bucket, [item], closing), 'danger'],
+    ]);
+  const more = tool('More actions', 'more', showMenu, { 'aria-haspopup': 'menu' });
+  return more;
 }
 
 const section = (title, isOpen, ...children) =>
@@ -117,7 +138,7 @@ const facts = pairs =>
 const editedText = (headers, edited) =>
   pairsText([['Entity tag', headers.etag], ['Version', headers['x-amz-version-id']], ...edited]);
 
-const properties = (item, headers, bucket) =>
+const properties = (item, headers, bucket, publicUrl) =>
   section(
     'Properties',
     true,
@@ -126,6 +147,7 @@ const properties = (item, headers, bucket) =>
       ['Modified', date(item.modified)],
       ['Type', headers['content-type']],
       ['Address', visible(`s3://${bucket}/${item.key}`)],
+      ['Public URL', publicUrl],
       ['Version', headers['x-amz-version-id']],
       ['Entity tag', headers.etag?.replaceAll('"', '')],
       ['Encryption', { AES256: 'SSE-S3', 'aws:kms': 'SSE-KMS' }[headers['x-amz-server-side-encryption']]],
@@ -299,96 +321,4 @@ function protection({ s3, bucket, may }, item, headers, reload) {
       : h('p', { class: 'soft' }, 'This version can be deleted.'),
     may('PutObjectRetention') && button('Change', edit, { icon: 'lock' }),
   );
-}
-
-function versions(place, item, signal) {
-  const { s3, bucket, may, changed } = place,
-    box = h('ul', { class: 'versions' });
-  let wanted = 200;
-  const load = async () => {
-    const found = [];
-    let hasMore;
-    for (let token; ;) {
-      const page = await s3.listVersions(bucket, item.key, { token, signal });
-      found.push(...page.rows.filter(v => v.key === item.key));
-      token = page.next;
-      hasMore = Boolean(token) && page.rows.at(-1)?.key === item.key;
-      if (!hasMore || found.length > wanted) break;
-    }
-    fill(
-      box,
-      found.map((v, i) =>
-        h(
-          'li',
-          {},
-          h(
-            'div',
-            {},
-            h('strong', {}, date(v.modified)),
-            ' ',
-            v.isLatest
-              ? h('span', { class: 'badge good' }, 'Current')
-              : v.isMarker && h('span', { class: 'badge bad' }, 'Deleted'),
-            h('p', { class: 'soft' }, v.isMarker ? 'Delete marker' : bytes(v.size)),
-          ),
-          h(
-            'div',
-            { class: 'acts' },
-            !v.isMarker && tool(`View the version from ${date(v.modified)}`, 'eye', () => openFile(place, v)),
-            !v.isMarker &&
-              !v.isLatest &&
-              may('PutObject') &&
-              tool(
-                `Restore the version from ${date(v.modified)}`,
-                'history',
-                attempt(async () => {
-                  await copyObject(s3, { bucket, key: v.key, version: v.version }, { bucket, key: v.key });
-                  say(`Restored the version from ${date(v.modified)}`);
-                  changed();
-                  await load();
-                }),
-              ),
-            found.length > 1 &&
-              may('DeleteObject') &&
-              tool(
-                `Permanently delete version ${i + 1}`,
-                'trash',
-                attempt(async () => {
-                  if (
-                    !(await confirm({
-                      title: 'Permanently delete this version?',
-                      text: `The version from ${date(v.modified)} cannot be recovered afterward.`,
-                      action: 'Delete',
-                    }))
-                  )
-                    return;
-                  const [error] = await s3.remove(bucket, [v]);
-                  if (error) throw Object.assign(new Error(error.message), error);
-                  changed();
-                  await load();
-                }),
-              ),
-          ),
-        ),
-      ),
-    );
-    if (hasMore)
-      box.append(
-        h(
-          'li',
-          {},
-          button(
-            'Show older versions',
-            attempt(() => {
-              wanted = found.length;
-              return load();
-            }),
-          ),
-        ),
-      );
-  };
-  load().catch(e => {
-    if (!isAbort(e)) fill(box, h('li', { class: 'soft' }, explain(e)));
-  });
-  return section('Versions', true, box);
 }

@@ -1,24 +1,26 @@
-// Makes a folder public or private by editing one statement of the bucket policy.
+// Copies a public file's URL, and makes a folder public or private by editing one statement of the bucket policy.
 import { findRestriction } from '../buckets/access.js';
 import { copyable } from '../buckets/examples.js';
 import { read, update } from '../buckets/place.js';
 import { ask } from '../lib/dialogs.js';
 import { h } from '../lib/dom.js';
 import { input } from '../lib/forms.js';
-import { attempt, say } from '../lib/notices.js';
-import { encode } from '../lib/sign.js';
+import { attempt, copyValue, say } from '../lib/notices.js';
 import { literal } from '../panels/policies.js';
 
 const VERSION = '2012-10-17';
-const several = value => [value ?? []].flat();
-const isForEveryone = s => s.Effect === 'Allow' && (s.Principal === '*' || several(s.Principal?.AWS).includes('*'));
+export const several = value => [value ?? []].flat();
+export const isForEveryone = s =>
+  s.Effect === 'Allow' && (s.Principal === '*' || several(s.Principal?.AWS).includes('*'));
 
-function policyOf(found) {
+export function policyOf(found) {
   const policy = JSON.parse(found?.text ?? '{}');
   return { ...policy, Version: policy.Statement ? policy.Version : VERSION, Statement: several(policy.Statement) };
 }
 
-export const askPublic = attempt(async (place, prefix, endpoint) => {
+export const copyUrl = attempt(({ s3, bucket }, item) => copyValue(s3.publicUrl(bucket, item), 'URL copied'));
+
+export const askPublic = attempt(async (place, prefix) => {
   const { bucket } = place,
     resource = `arn:aws:s3:::${bucket}/${literal(prefix)}*`;
   const isOwn = s =>
@@ -72,7 +74,7 @@ export const askPublic = attempt(async (place, prefix, endpoint) => {
       input({
         class: 'code',
         readonly: true,
-        value: `${endpoint}/${bucket}/${prefix.split('/').map(encode).join('/')}`,
+        value: place.s3.publicUrl(bucket, { key: prefix }),
       }),
       'Add a file name to this address.',
     ),

@@ -12,7 +12,19 @@ const HOUR = 3600,
     [7 * 24 * HOUR, '7 days'],
   ];
 
-export const share = attempt(async (s3, bucket, item) => {
+const SESSION = 'session';
+
+/** Without the long-term key, the default is the session's remaining time, which needs no prompt. */
+function lifetimeChoices({ hasLongTermKey, isFederated, secondsLeft }) {
+  if (hasLongTermKey) return select(times, 24 * HOUR);
+  const shorter = times.filter(([seconds]) => seconds < secondsLeft);
+  const longer = isFederated ? [] : times.slice(shorter.length);
+  return select([...shorter, [SESSION, 'This session ends'], ...longer], SESSION);
+}
+
+export const share = attempt(async ({ s3, session, bucket }, item) => {
+  // Renew an expiring session before its remaining time is offered.
+  await session.keys();
   const name = item.key.split('/').pop(),
     link = input({ readonly: true, class: 'code' }),
     until = h('p', { class: 'hint', 'aria-live': 'polite' });
@@ -23,20 +35,20 @@ export const share = attempt(async (s3, bucket, item) => {
     ],
     'show',
   );
-  const limit = s3.maxShareSeconds,
-    choices =
-      limit === Infinity ? times : [...times.filter(([seconds]) => seconds < limit), [limit, 'This session ends']];
-  let last = Math.min(24 * HOUR, limit);
-  const time = select(choices, last);
+  const time = lifetimeChoices(session);
+  const secretHint = h('p', { class: 'hint' }, 'A link that outlasts this session needs your secret key.');
+  let last = time.value;
   const make = attempt(async () => {
     try {
-      link.value = await s3.share(bucket, item.key, {
+      const made = await s3.share(bucket, item.key, {
         version: item.version,
-        seconds: +time.value,
+        seconds: time.value === SESSION ? undefined : +time.value,
         name: how.value === 'save' ? name : undefined,
       });
-      last = +time.value;
-      until.textContent = `Anyone with the link can read this file until ${date(Date.now() + Math.min(last, s3.maxShareSeconds) * 1000)}.`;
+      last = time.value;
+      link.value = made.url;
+      until.textContent = `Anyone with the link can read this file until ${date(made.until)}, when the link expires. Signing out does not end it.`;
+      secretHint.hidden = session.hasLongTermKey || session.isFederated;
     } catch (e) {
       time.value = last;
       throw e;
@@ -56,6 +68,7 @@ export const share = attempt(async (s3, bucket, item) => {
       h('div', { class: 'pair' }, field('Expires after', time), field('Behavior', how)),
       field('Link', link),
       until,
+      secretHint,
       isLocal &&
         h('p', { class: 'hint' }, `This link works only on this computer, because the server address is ${host}.`),
       !isLocal &&

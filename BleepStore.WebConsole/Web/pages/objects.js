@@ -1,5 +1,6 @@
 // The file browser for a bucket or folder. Its parts are in objects/browser, and share the view that loadView returns.
 import { createGrid } from '../objects/browser/listing.js';
+import { createPanel, folderOf } from '../objects/browser/panel.js';
 import { createToolbar } from '../objects/browser/toolbar.js';
 import { acceptDrops, createUploader } from '../objects/browser/uploader.js';
 import { askTime, rewind } from '../objects/history.js';
@@ -8,6 +9,7 @@ import { moment } from '../lib/format.js';
 import { heading } from '../lib/page.js';
 import { href } from '../lib/router.js';
 
+// The path after objects/ is a folder if it is empty or ends in a slash, and otherwise a file, whose panel opens over its folder.
 const route = 'buckets/:bucket/objects/*prefix';
 
 // Keep the deleted files view, or the view of an earlier time, active while the user navigates within this bucket.
@@ -19,12 +21,20 @@ export const page = {
   menu: { place: 'bucket', order: 10, label: 'Files' },
 
   async render(context) {
-    const view = await loadView(context, () => grid.reload());
-    const grid = createGrid(view, { changed: () => toolbar.draw(), chooseFiles: () => uploader.files.click() });
+    const view = await loadView(context, { reload: () => grid.reload(), openFile: item => panel.open(item) });
+    context.signal.throwIfAborted();
+    const changed = () => {
+      toolbar.draw();
+      panel.drawSteps();
+    };
+    const grid = createGrid(view, { changed, chooseFiles: () => uploader.files.click() });
+    const panel = createPanel(view, () => grid.items.filter(item => !item.isFolder && !item.isMarker));
     const uploader = createUploader(view, () => toolbar.hideDeleted());
     const toolbar = createToolbar(view, grid, { chooseFolder: () => uploader.folder.click() });
     toolbar.draw();
     uploader.showInterrupted();
+    panel.start(context.params);
+    context.onNavigation(panel.follow);
 
     const focusSearch = e => {
       if (e.key === '/' && !e.target.closest('input')) {
@@ -53,7 +63,9 @@ export const page = {
 };
 
 /** Returns the folder that is shown, what the user may do in it, and the state of the search and the deleted files view. */
-async function loadView({ s3, session, settings, params: { bucket, prefix }, signal, refresh }, reload) {
+async function loadView({ s3, session, params, signal, refresh }, { reload, openFile }) {
+  const { bucket } = params;
+  const prefix = folderOf(params.prefix);
   const [{ may }, versioning, hasLock] = await Promise.all([
     session.permissions(signal, bucket, prefix),
     s3.versioning(bucket, signal).catch(e => {
@@ -77,14 +89,13 @@ async function loadView({ s3, session, settings, params: { bucket, prefix }, sig
       status => status === 'Enabled',
       () => undefined,
     );
-  const place = { s3, bucket, prefix, isVersioned, checkVersioning, hasLock, may, changed };
+  const place = { s3, session, bucket, prefix, isVersioned, checkVersioning, hasLock, may, changed };
   const view = {
     ...place,
     place,
-    session,
-    settings,
     signal,
     refresh,
+    openFile,
     versioning,
     asOf,
     mayWrite: !asOf && may('PutObject'),
@@ -92,7 +103,7 @@ async function loadView({ s3, session, settings, params: { bucket, prefix }, sig
     mayRead: may('GetObject'),
     showsDeleted: !asOf && deletedIn === bucket,
     filter: '',
-    linkTo: folder => href(route, { bucket, prefix: folder }),
+    linkTo: (path, version) => href(route, { bucket, prefix: path, version }),
     toggleDeleted() {
       view.showsDeleted = !view.showsDeleted;
       deletedIn = view.showsDeleted ? bucket : undefined;

@@ -24,9 +24,9 @@ export function createGrid(view, { changed, chooseFiles }) {
       look: 'objects',
       name: labelOf,
       details: markDetails(s3, bucket, signal),
-      row: item => rowOf(view, grid, item),
-      open: item => open(view, grid, item),
-      actions: (items, anchor) => view.showsDeleted || showMenu(view, grid, items, anchor),
+      row: item => rowOf(view, item),
+      open: item => open(view, item),
+      actions: (items, anchor) => view.showsDeleted || showMenu(view, items, anchor),
       columns: [
         { title: 'Name', look: 'name' },
         { label: 'Status', look: 'marks', isDetail: true },
@@ -81,20 +81,20 @@ function requestPage({ s3, bucket, asOf, showsDeleted }, from, options) {
   return showsDeleted ? s3.listVersions(bucket, from, options) : s3.browse(bucket, from, options);
 }
 
-function rowOf(view, grid, item) {
+function rowOf(view, item) {
   return {
     look: item.isFolder ? 'folder' : '',
     cells: [
-      nameCell(view, grid, item),
+      nameCell(view, item),
       marks(view.place, item),
       item.isFolder || item.isMarker ? '' : bytes(item.size),
       date(item.modified),
-      actionCell(view, grid, item),
+      actionCell(view, item),
     ],
   };
 }
 
-function nameCell(view, grid, item) {
+function nameCell(view, item) {
   const name = labelOf(item);
   const label = [icon(item.isFolder ? 'folder' : kindOf(item.key)), h('span', { title: name }, name)];
 
@@ -105,19 +105,21 @@ function nameCell(view, grid, item) {
   if (item.isFolder) return h('a', { href: view.linkTo(item.key), tabindex: '-1' }, label);
   if (item.isMarker) return h('div', {}, label, h('b', { class: 'badge bad' }, 'Deleted'));
   const onclick = e => {
+    // Leave a click that opens a new tab or window to the browser.
+    if (e.ctrlKey || e.metaKey || e.shiftKey) return;
     e.preventDefault();
-    open(view, grid, item);
+    open(view, item);
   };
-  return h('a', { href: '#', tabindex: '-1', onclick }, label);
+  return h('a', { href: view.linkTo(item.key, item.version), tabindex: '-1', onclick }, label);
 }
 
-function actionCell(view, grid, item) {
+function actionCell(view, item) {
   const { s3, bucket, place, mayWrite, mayDelete } = view;
   if (view.showsDeleted)
     return mayWrite && mayDelete && button('Restore', () => restore(s3, bucket, [item], place), { tabindex: '-1' });
   const onclick = e => {
     e.stopPropagation();
-    showMenu(view, grid, [item], more);
+    showMenu(view, [item], more);
   };
   const more = tool(`Actions for ${labelOf(item)}`, 'more', onclick, { 'aria-haspopup': 'menu', tabindex: '-1' });
   return more;

@@ -2,8 +2,8 @@
 import { copyOrMove, remove, rename } from '../actions.js';
 import { saveAll } from '../archive.js';
 import { isArchiveClass, restoreArchived } from '../archived.js';
-import { openFile, save } from '../file.js';
-import { askPublic } from '../public.js';
+import { save } from '../file.js';
+import { askPublic, copyUrl } from '../public.js';
 import { share } from '../share.js';
 import { showSpace } from '../space.js';
 import { menu } from '../../lib/dom.js';
@@ -15,31 +15,27 @@ export const archivedOf = items => items.filter(item => item.details?.archived ?
 export const download = ({ s3, bucket, prefix, asOf }, items) =>
   items.length === 1 && !items[0].isFolder ? save(s3, bucket, items[0]) : saveAll(s3, bucket, prefix, items, asOf);
 
-/** Enters a folder, or opens a file in a dialog that can step through the grid's other files. */
-export function open(view, grid, item) {
-  const neighbor = step => {
-    const files = grid.items.filter(i => !i.isFolder);
-    return files[files.findIndex(i => i.key === item.key) + step];
-  };
+/** Enters a folder, or opens a file's panel. */
+export function open(view, item) {
   if (item.isFolder) location.hash = view.linkTo(item.key);
-  else if (!item.isMarker) openFile(view.place, item, neighbor);
+  else if (!item.isMarker) view.openFile(item);
 }
 
 /** Opens the menu of actions for the items. */
-export function showMenu(view, grid, items, anchor) {
-  const { s3, bucket, prefix, place, settings, asOf, may, mayRead, mayWrite, mayDelete } = view;
+export function showMenu(view, items, anchor) {
+  const { s3, bucket, prefix, place, asOf, may, mayRead, mayWrite, mayDelete } = view;
   const [item] = items;
   const isOne = items.length === 1;
   const isCurrentFolder = !asOf && isOne && item.isFolder;
   const archived = archivedOf(items);
   const mayUnarchive = archived.length > 0 && may('RestoreObject');
   menu(anchor, [
-    isOne && ['Open', item.isFolder ? 'folder' : 'eye', () => open(view, grid, item)],
+    isOne && ['Open', item.isFolder ? 'folder' : 'eye', () => open(view, item)],
     mayUnarchive && ['Restore from archive', 'history', () => restoreArchived(place, archived)],
     mayRead && ['Download', 'download', () => download(view, items)],
-    mayRead && isOne && !item.isFolder && ['Share', 'link', () => share(s3, bucket, item)],
-    isCurrentFolder &&
-      may('PutBucketPolicy') && ['Public access…', 'link', () => askPublic(place, item.key, settings.s3)],
+    mayRead && isOne && !item.isFolder && ['Share', 'link', () => share(place, item)],
+    isOne && item.details?.public && ['Copy URL', 'globe', () => copyUrl(place, item)],
+    isCurrentFolder && may('PutBucketPolicy') && ['Public access…', 'link', () => askPublic(place, item.key)],
     isCurrentFolder && may('ListObjectVersions') && ['Space used', 'chart', () => showSpace(s3, bucket, item.key)],
     mayWrite && mayDelete && isOne && ['Rename', 'edit', () => rename(s3, bucket, item, place)],
     mayRead && !asOf && ['Copy to…', 'copy', () => copyOrMove(s3, bucket, prefix, items, false, place)],
