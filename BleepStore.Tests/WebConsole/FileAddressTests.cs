@@ -139,6 +139,29 @@ public sealed class FileAddressTests(ConsoleFixture fixture) : ConsoleTest(fixtu
         await ShouldBeClosedAsync("");
     }
 
+    [Theory]
+    [InlineData("dialog.close(); enter();")]
+    [InlineData("dialog.addEventListener('close', enter); dialog.close();")]
+    public async Task A_folder_can_be_entered_while_a_panel_is_still_closing(string steps)
+    {
+        await Task.WhenAll(PutAsync("a.txt"), PutAsync("docs/b.txt"));
+        await OpenBucketAsync("a.txt");
+        await Row("docs").WaitForAsync();
+
+        await Page.EvaluateAsync(
+            $$"""
+            () => {
+              const dialog = document.querySelector('dialog');
+              const enter = () => document.querySelector('.row.folder').dispatchEvent(new MouseEvent('dblclick'));
+              {{steps}}
+            }
+            """
+        );
+
+        await Row("b.txt").WaitForAsync();
+        await ShouldBeClosedAsync("docs/");
+    }
+
     private Task ShouldShowAsync(string content) => Dialog.GetByText(content, new() { Exact = true }).WaitForAsync();
 
     private async Task ShouldBeClosedAsync(string folder)

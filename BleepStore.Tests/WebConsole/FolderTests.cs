@@ -247,8 +247,10 @@ public sealed class FolderTests(ConsoleFixture bed) : ConsoleTest(bed)
         await PressAsync("Enter");
         await Dialog.WaitForAsync();
         await Page.GoBackAsync();
+        await Dialog.WaitForAsync(new() { State = WaitForSelectorState.Detached });
+        (await Row("d.txt").EvaluateAsync<bool>("row => row === document.activeElement")).ShouldBeTrue();
+        await Page.GoBackAsync();
         await Row("folder").WaitForAsync();
-        (await Dialog.CountAsync()).ShouldBe(0, "a window goes with its page");
     }
 
     private async Task PressAsync(params string[] keys)

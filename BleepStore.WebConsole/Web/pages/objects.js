@@ -21,7 +21,7 @@ export const page = {
   menu: { place: 'bucket', order: 10, label: 'Files' },
 
   async render(context) {
-    const view = await loadView(context, { reload: () => grid.reload(), openFile: item => panel.open(item) });
+    const view = await loadView(context, { reload: () => grid.reload(), open: item => panel.open(item) });
     context.signal.throwIfAborted();
     const changed = () => {
       toolbar.draw();
@@ -63,7 +63,7 @@ export const page = {
 };
 
 /** Returns the folder that is shown, what the user may do in it, and the state of the search and the deleted files view. */
-async function loadView({ s3, session, params, signal, refresh }, { reload, openFile }) {
+async function loadView({ s3, session, params, signal, refresh }, { reload, open }) {
   const { bucket } = params;
   const prefix = folderOf(params.prefix);
   const [{ may }, versioning, hasLock] = await Promise.all([
@@ -95,7 +95,7 @@ async function loadView({ s3, session, params, signal, refresh }, { reload, open
     place,
     signal,
     refresh,
-    openFile,
+    open,
     versioning,
     asOf,
     mayWrite: !asOf && may('PutObject'),

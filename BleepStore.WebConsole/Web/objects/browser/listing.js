@@ -1,5 +1,5 @@
 // The file browser's grid: its rows, how they are loaded, and what it shows when there are none.
-import { open, showMenu } from './menu.js';
+import { showMenu } from './menu.js';
 import { labelOf, nameOf, remove, rename, restore } from '../actions.js';
 import { listAsOf } from '../history.js';
 import { markDetails, marks } from '../marks.js';
@@ -25,7 +25,7 @@ export function createGrid(view, { changed, chooseFiles }) {
       name: labelOf,
       details: markDetails(s3, bucket, signal),
       row: item => rowOf(view, item),
-      open: item => open(view, item),
+      open: view.open,
       actions: (items, anchor) => view.showsDeleted || showMenu(view, items, anchor),
       columns: [
         { title: 'Name', look: 'name' },
@@ -108,7 +108,7 @@ function nameCell(view, item) {
     // Leave a click that opens a new tab or window to the browser.
     if (e.ctrlKey || e.metaKey || e.shiftKey) return;
     e.preventDefault();
-    open(view, item);
+    view.open(item);
   };
   return h('a', { href: view.linkTo(item.key, item.version), tabindex: '-1', onclick }, label);
 }

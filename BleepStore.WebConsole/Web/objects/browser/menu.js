@@ -15,12 +15,6 @@ export const archivedOf = items => items.filter(item => item.details?.archived ?
 export const download = ({ s3, bucket, prefix, asOf }, items) =>
   items.length === 1 && !items[0].isFolder ? save(s3, bucket, items[0]) : saveAll(s3, bucket, prefix, items, asOf);
 
-/** Enters a folder, or opens a file's panel. */
-export function open(view, item) {
-  if (item.isFolder) location.hash = view.linkTo(item.key);
-  else if (!item.isMarker) view.openFile(item);
-}
-
 /** Opens the menu of actions for the items. */
 export function showMenu(view, items, anchor) {
   const { s3, bucket, prefix, place, asOf, may, mayRead, mayWrite, mayDelete } = view;
@@ -30,7 +24,7 @@ export function showMenu(view, items, anchor) {
   const archived = archivedOf(items);
   const mayUnarchive = archived.length > 0 && may('RestoreObject');
   menu(anchor, [
-    isOne && ['Open', item.isFolder ? 'folder' : 'eye', () => open(view, item)],
+    isOne && ['Open', item.isFolder ? 'folder' : 'eye', () => view.open(item)],
     mayUnarchive && ['Restore from archive', 'history', () => restoreArchived(place, archived)],
     mayRead && ['Download', 'download', () => download(view, items)],
     mayRead && isOne && !item.isFolder && ['Share', 'link', () => share(place, item)],

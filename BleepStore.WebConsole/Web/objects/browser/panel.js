@@ -25,12 +25,14 @@ export function createPanel({ bucket, prefix, place, signal, linkTo }, files) {
     shown = undefined;
     document.title = item ? `${nameOf(item)} – BleepStore` : folderTitle;
     if (!item) return;
+    const address = location.hash;
     const panel = openFile(place, item, {
       neighbor: offset => neighbor(item, offset),
       replace: other => go('replaceState', other),
       push: other => go('pushState', other),
       closed() {
-        if (shown !== panel || signal.aborted) return;
+        // A dialog reports its closing late, so the user may have moved on.
+        if (shown !== panel || location.hash !== address || signal.aborted) return;
         show(undefined);
         leaving = Promise.withResolvers();
         history.back();
@@ -60,10 +62,13 @@ export function createPanel({ bucket, prefix, place, signal, linkTo }, files) {
     start: params => showAddress(params, false),
     drawSteps: () => shown?.drawSteps(),
 
+    /** Enters a folder, or opens a file's panel. */
     async open(item) {
-      // Going back takes a moment, and would close the new panel.
+      // Going back takes a moment, and would undo this navigation.
       await leaving?.promise;
-      if (!signal.aborted) go(shown ? 'replaceState' : 'pushState', item);
+      if (signal.aborted || item.isMarker) return;
+      if (item.isFolder) location.hash = linkTo(item.key);
+      else go(shown ? 'replaceState' : 'pushState', item);
     },
 
     /** Follows a change of the address. Returns false if the address needs another list. */
