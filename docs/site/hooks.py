@@ -11,6 +11,7 @@ from mkdocs.utils import get_relative_url
 ROOT = Path(__file__).resolve().parents[2]
 INDEX = "docs/README.md"
 DECISIONS = "docs/adr"
+DECISION_INDEX = f"{DECISIONS}/README.md"
 MERMAID = "assets/mermaid.js"
 SCRIPTS = {
     MERMAID: "@mermaid-js/tiny/dist/mermaid.tiny.js",
@@ -78,8 +79,9 @@ def read_navigation():
         for line in lines:
             paths = [path for path in dict.fromkeys(list_links(INDEX, line)) if path not in listed]
             listed.update(paths)
-            if paths == [DECISIONS]:
-                entries.append({"Decision records": [to_uri(DECISIONS), *list_directory(DECISIONS)]})
+            if paths == [DECISION_INDEX]:
+                records = [path for path in list_directory(DECISIONS) if path != DECISION_INDEX]
+                entries.append({"Decision records": [DECISION_INDEX, *records]})
             elif paths and line.startswith("|"):
                 entries.append({line.split("|")[1].strip(): paths})
             else:
@@ -112,14 +114,10 @@ def create_file(path, config, inclusion):
 
 
 def write_listing(directory):
-    title = "Decision records" if directory == DECISIONS else directory
-    lines = [f"# {title}", ""]
+    lines = [f"# {directory}", ""]
     for path in list_directory(directory):
         name = posixpath.basename(path)
-        label = f"`{name}`"
-        if directory == DECISIONS:
-            label = (ROOT / path).read_text(encoding="utf-8").split("\n")[0].removeprefix("# ")
-        lines.append(f"- [{label}]({name})")
+        lines.append(f"- [`{name}`]({name})")
     return "\n".join(lines)
 
 
