@@ -112,6 +112,14 @@ internal sealed class RaftCoordinator : ICoordinator
         settings = settings.Discovery is null ? settings : settings with { Others = PeerRegistry.GetPeers(settings) };
         if (settings.Etcd is null)
         {
+            await new NodeRemoval(settings).WaitUntilAddedAsync(
+                certificates,
+                detector.OwnGeneration,
+                time,
+                logger,
+                cancellationToken
+            );
+
             // A copy must not start etcd, which would act as the original's member. A recovery leaves the original's cluster on purpose.
             var former =
                 isConverting || new ReplicaDirectory(settings.ReplicaDirectory).IsRecovering

@@ -7,6 +7,8 @@ using System.Text.Json;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Checks;
 using BleepStore.Cli.Printing;
+using BleepStore.Cluster;
+using BleepStore.Cluster.Coordination;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Provisioning.Startup;
@@ -25,6 +27,7 @@ internal sealed class AdminClient(
 {
     private readonly HttpMessageHandler _handler = handler
         ?? new WarningPrinter(ServerConnection.CreateHandler(options.Server), warnings ?? TextWriter.Null);
+    private readonly ClusterSettings? _ownNode = url is null ? options.Cluster : null;
     private Uri _server = ResolveUrl(options, url);
     private bool _isPortChecked = url is null || handler is not null;
     private HttpClient? _http;
@@ -215,11 +218,18 @@ internal sealed class AdminClient(
         {
             throw new CommandException(
                 ExitCodes.Failure,
-                $"Cannot connect to the admin API at {_server}: {ServerConnection.Explain(e)}",
+                $"Cannot connect to the admin API at {_server}: {await ExplainAsync(e, cancellationToken)}",
                 e
             );
         }
     }
+
+    private async Task<string> ExplainAsync(HttpRequestException error, CancellationToken cancellationToken) =>
+        _ownNode is not null
+        && error.HttpRequestError == HttpRequestError.ConnectionError
+        && await StartupWait.ExplainAsync(_ownNode, TimeProvider.System, cancellationToken) is { } wait
+            ? $"{error.Message}. {wait}"
+            : ServerConnection.Explain(error);
 
     /// <summary>Returns the value of <c>--url</c>, or else the configured address.</summary>
     public static Uri ResolveUrl(BleepStoreOptions options, string? url)

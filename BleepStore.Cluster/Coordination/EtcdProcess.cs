@@ -168,6 +168,7 @@ internal sealed class EtcdProcess : IDisposable
                     && !Blocking.Wait(HandleExitAsync(_shutdown.Token))
                 )
                 {
+                    new NodeRemoval(_settings).TryRecord();
                     _fatal(IMembership.RemovedMessage(_settings.Self));
                     return;
                 }

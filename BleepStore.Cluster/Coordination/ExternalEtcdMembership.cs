@@ -261,12 +261,9 @@ internal sealed class ExternalEtcdMembership : IMembership
 
         if (members.FirstOrDefault(member => member.Peer.Addr == _settings.Self.Addr) is not { } former)
         {
-            if (own != 0)
-            {
-                _fatal(IMembership.RemovedMessage(_settings.Self));
-            }
-
-            throw new IOException(IMembership.NotAddedMessage(_settings.Self));
+            throw new IOException(
+                own == 0 ? IMembership.NotAddedMessage(_settings.Self) : IMembership.RemovedMessage(_settings.Self)
+            );
         }
 
         var isEmptied = former.HasStarted && former.MemberId != own;
