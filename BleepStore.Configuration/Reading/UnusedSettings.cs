@@ -26,6 +26,7 @@ internal static class UnusedSettings
         CheckCluster(options, settings);
         CheckMetadata(options, settings);
         CheckStorage(options, settings);
+        CheckBackup(options, settings);
         if (options.Server.AdminPort is null)
         {
             settings.WarnUnused("server.admin_host", "server.admin_port is off");
@@ -46,6 +47,32 @@ internal static class UnusedSettings
         if (!options.Lifecycle.IsEnabled)
         {
             settings.WarnUnusedSection("lifecycle", "lifecycle.enabled is false");
+        }
+    }
+
+    // Without a schedule, backup.target and backup.use_managed_identity still apply to the commands.
+    private static void CheckBackup(BleepStoreOptions options, SettingReader settings)
+    {
+        var backup = options.Backup;
+        if (backup.IsScheduled)
+        {
+            return;
+        }
+
+        var cause = backup.Target is null ? "backup.target is not set" : "backup.interval is 0 or not set";
+        if (backup.Interval > TimeSpan.Zero)
+        {
+            settings.WarnUnused("backup.interval", cause);
+        }
+
+        if (backup.Keep > 0)
+        {
+            settings.WarnUnused("backup.keep", $"it applies only to scheduled backups, and {cause}");
+        }
+
+        if (backup.Rate > 0)
+        {
+            settings.WarnUnused("backup.rate", $"it applies only to scheduled backups, and {cause}");
         }
     }
 

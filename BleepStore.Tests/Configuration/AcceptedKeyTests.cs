@@ -66,6 +66,10 @@ public sealed class AcceptedKeyTests
         "storage: {tiers: [{name: cold, backend: gcp, gcp: {bucket: a, project: hush}}]}",
         "storage.tiers.0.gcp.project"
     )]
+    [InlineData("backup: {interval: 1d, keep: 3, rate: 10MiB}", "backup.interval backup.keep backup.rate")]
+    [InlineData("backup: {target: /hush, keep: 3, rate: 10MiB}", "backup.keep backup.rate")]
+    [InlineData("backup: {target: /hush, interval: 0s, keep: 0, use_managed_identity: true}", "")]
+    [InlineData("backup: {target: /hush, interval: 1d, keep: 3, rate: 10MiB}", "")]
     public void Each_key_without_an_effect_gets_one_warning_without_its_value(string yaml, string keys)
     {
         var warnings = Load(yaml).KeyWarnings;
