@@ -56,6 +56,9 @@ internal static class StatusSubjects
 
     /// <summary>A disk for object data that also holds the metadata.</summary>
     public const string SharedDisk = "shared_disk";
+
+    /// <summary>A disk of a pool that rejects writes.</summary>
+    public const string ReadOnlyDisk = "read_only_disk";
 }
 
 /// <summary>The next step for a finding. It has either a command or a page.</summary>
@@ -67,8 +70,13 @@ internal sealed record StatusAction(string Text, string[]? Command, string? Page
     /// <summary>Creates an action that runs a command.</summary>
     /// <param name="lead">The start of the sentence that the command ends.</param>
     /// <param name="command">The arguments, separated by spaces.</param>
-    public static StatusAction Run(string lead, string command) =>
-        new($"{lead} 'bleepstore {command}'.", command.Split(' '), Page: null);
+    /// <param name="values">Further arguments, which may contain any character.</param>
+    public static StatusAction Run(string lead, string command, params string[] values) =>
+        new(
+            $"{lead} 'bleepstore {string.Join(' ', values.Select(ShellText.Quote).Prepend(command))}'.",
+            [.. command.Split(' '), .. values],
+            Page: null
+        );
 
     /// <summary>Creates an action that a page of the manual explains.</summary>
     public static StatusAction Read(string advice, string page) => new($"{advice} See {page}.", Command: null, page);

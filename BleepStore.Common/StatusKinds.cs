@@ -5,6 +5,9 @@ namespace BleepStore.Common;
 /// <summary>Every kind of finding, with its next action (ADR 68). A code is part of the admin API and of the metrics, so it never changes.</summary>
 internal static class StatusKinds
 {
+    /// <summary>Follows any advice to delete objects, which alone frees nothing in a versioned bucket.</summary>
+    public const string VersionsNote = "In a versioned bucket, only deleting versions frees space.";
+
     private const string Critical = StatusFinding.Critical;
     private const string Error = StatusFinding.Error;
     private const string Warning = StatusFinding.Warning;
@@ -95,12 +98,15 @@ internal static class StatusKinds
     public static readonly StatusKind StorageFull = Define(
         "storage_full",
         Error,
-        Read("Delete objects, add space or lower storage.min_free.", "docs/operate/maintenance.md#full-disks")
+        Read(
+            $"Delete objects, add space or lower storage.min_free. {VersionsNote}",
+            "docs/operate/maintenance.md#full-disks"
+        )
     );
     public static readonly StatusKind DiskLow = Define(
         "disk_low",
         Warning,
-        Read("Add space, or delete objects.", "docs/operate/maintenance.md#full-disks")
+        Read($"Add space, or delete objects. {VersionsNote}", "docs/operate/maintenance.md#full-disks")
     );
     public static readonly StatusKind DiskErrors = Define(
         "disk_errors",
@@ -418,7 +424,10 @@ internal static class StatusKinds
     public static readonly StatusKind DiskFull = Define(
         "disk_full",
         Error,
-        Read("Add a disk, delete objects, or lower the reserve, storage.min_free.", "docs/operate/disks.md#add-a-disk"),
+        Read(
+            $"Add a disk, delete objects, or lower the reserve, storage.min_free. {VersionsNote}",
+            "docs/operate/disks.md#add-a-disk"
+        ),
         check: "disks"
     );
     public static readonly StatusKind DiskUnusable = Define(

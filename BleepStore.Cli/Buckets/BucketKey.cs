@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using BleepStore.Cli.Printing;
+using BleepStore.Common;
 using BleepStore.S3.Rules.Policies;
 
 namespace BleepStore.Cli.Buckets;

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using BleepStore.Admin.Local;
-using BleepStore.Cli.Printing;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sources;
@@ -59,24 +58,28 @@ internal sealed class HostServers(ParseResult parsed, IReadOnlyDictionary<string
                 $"No store is selected. To use the server at {Describe(file.Record)}, {Select(file.Record)}"
             );
 
-    private static string Select(RuntimeRecord server)
+    /// <summary>Returns the options that select a server from any directory. Without any, only its working directory selects it.</summary>
+    public static List<(string Name, string Value)> ListSelectors(RuntimeRecord server)
     {
-        var options = new List<string>();
+        List<(string Name, string Value)> options = [];
         if (server.ConfigurationFile is { } file)
         {
-            options.Add($"--config {ShellText.Quote(file)}");
+            options.Add(("--config", file));
         }
 
         var needsData = server.IsStoreNamed || options.Count == 0;
         if (needsData && server.StorePath is { } store && File.Exists(Path.Join(store, "metadata.db")))
         {
-            options.Add($"--data {ShellText.Quote(store)}");
+            options.Add(("--data", store));
         }
 
-        return options.Count > 0
-            ? $"add {string.Join(' ', options)}"
-            : $"run the command in {ShellText.Quote(server.WorkingDirectory)}";
+        return options;
     }
+
+    private static string Select(RuntimeRecord server) =>
+        ListSelectors(server) is [_, ..] options
+            ? $"add {string.Join(' ', options.Select(option => $"{option.Name} {ShellText.Quote(option.Value)}"))}"
+            : $"run the command in {ShellText.Quote(server.WorkingDirectory)}";
 
     // Nothing ties the command to a store, so owning the working directory does not make another user's file trustworthy.
     private static bool IsTrusted(RuntimeFile file) =>

@@ -65,25 +65,27 @@ internal sealed class FindingLines(OverviewView view)
         return [.. lines, .. CountOmitted(Causes.Length - MaxFindings)];
     }
 
-    /// <summary>Fits the warnings of a healthy store into a number of lines. The last line says where the rest is.</summary>
+    /// <summary>Fits the first warning of a healthy store and its action into a number of lines, and names the other warnings.</summary>
     public List<string> ListWarnings(int maxLines)
     {
-        if (_findings.Length == 0)
+        if (Causes is not [var first, .. var others])
         {
             return [];
         }
 
-        var messageLines = maxLines - 1;
-        var shown = Causes.DistinctBy(cause => cause.Code, StringComparer.Ordinal).Take(messageLines).ToList();
-        var messages = shown.SelectMany(warning =>
-            StatusLayout.Shorten(
-                $"{warning.Code}{NameServers([warning])}: {warning.Message}",
-                messageLines / shown.Count
-            )
+        var codes = string.Join(", ", others.Select(other => other.Code).Distinct(StringComparer.Ordinal));
+        var rest =
+            others.Length == 0
+                ? []
+                : StatusLayout.Shorten(
+                    $"{Plural.Count(others.Length, "more warning")} (see --verbose): {codes}",
+                    maxLines: 1
+                );
+        var message = StatusLayout.Shorten(
+            $"{first.Code}{NameServers([first])}: {first.Message}",
+            Math.Max(1, maxLines - 1 - rest.Length)
         );
-        var omitted = Causes.Length - shown.Count;
-        var others = omitted > 0 ? $", and {Plural.Count(omitted, "more warning")}" : "";
-        return [.. messages, $"Use --verbose to see what to do{others}."];
+        return [.. message, Next(first.Action.Text), .. rest];
     }
 
     private static string Heading(string severity, string subject) =>

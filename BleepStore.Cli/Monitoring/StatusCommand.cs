@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using System.Text.Json;
+using BleepStore.Admin.Local;
 using BleepStore.Admin.Routes;
 using BleepStore.Admin.Status;
 using BleepStore.Cli.Clustering;
@@ -51,6 +52,7 @@ internal sealed class StatusCommand(CommandBuilder cli)
         );
 
     private static async Task<Response> QueryAsync(
+        ServerTarget target,
         AdminClient client,
         bool verifies,
         CancellationToken cancellationToken
@@ -62,8 +64,9 @@ internal sealed class StatusCommand(CommandBuilder cli)
         {
             var call = OverviewRoutes.GetOverview.Call().With("verify", verifies);
             var (view, json) = await client.CallAsync(call, limit.Token);
+            var defaultServer = target.Local is { IsDefault: true } local ? local.Record : null;
             return view is { Health: not null }
-                ? new Response(Complete(view), json, client.Server)
+                ? new Response(Complete(view), json, client.Server, defaultServer)
                 : throw NoStatus(client);
         }
         catch (Exception e)
@@ -125,7 +128,7 @@ internal sealed class StatusCommand(CommandBuilder cli)
             // A server that has just started has a new runtime file.
             var target = await cli.FindTargetAsync(parsed, cli.AdminUrl, TextWriter.Null, cancellationToken);
             using var client = await target.ConnectAsync(TextWriter.Null, cancellationToken);
-            var status = await QueryAsync(client, verifies, cancellationToken);
+            var status = await QueryAsync(target, client, verifies, cancellationToken);
             if (ListObstacles(status.View) is [_, ..] obstacles)
             {
                 return (null, obstacles);
@@ -162,17 +165,20 @@ internal sealed class StatusCommand(CommandBuilder cli)
     {
         var waits = parsed.GetValue(_wait);
         var timeout = ClusterStatusCommand.ParseTimeout(parsed.GetValue(_timeout), waits);
-        var (view, json, server) = waits
+        var (view, json, server, defaultServer) = waits
             ? await WaitAsync(parsed, timeout, cancellationToken)
             : await QueryOnceAsync(parsed, cancellationToken);
-        await cli.PrintAsync(parsed.GetValue(_json) ? json : Format(view, server, parsed.GetValue(_verbose)));
+        var advice = new AdvisedCommands(parsed, cli.Environment, defaultServer);
+        await cli.PrintAsync(
+            parsed.GetValue(_json) ? json : advice.Complete(Format(view, server, parsed.GetValue(_verbose)))
+        );
         if (parsed.GetValue(_jobs) && !parsed.GetValue(_json))
         {
             await cli.PrintAsync(
                 Environment.NewLine
                     + (
                         view.Jobs is { } jobs
-                            ? JobTable.Format(jobs)
+                            ? advice.Complete(JobTable.Format(jobs))
                             : "This server does not report its jobs. Upgrade it."
                     )
             );
@@ -190,7 +196,7 @@ internal sealed class StatusCommand(CommandBuilder cli)
     {
         var target = await cli.FindTargetAsync(parsed, cli.AdminUrl, cli.Errors, cancellationToken);
         using var client = await target.ConnectAsync(cli.Errors, cancellationToken);
-        return await QueryAsync(client, verifies: true, cancellationToken);
+        return await QueryAsync(target, client, verifies: true, cancellationToken);
     }
 
     private async Task<Response> WaitAsync(ParseResult parsed, TimeSpan timeout, CancellationToken cancellationToken)
@@ -236,5 +242,5 @@ internal sealed class StatusCommand(CommandBuilder cli)
         }
     }
 
-    private sealed record Response(OverviewView View, string Json, Uri Server);
+    private sealed record Response(OverviewView View, string Json, Uri Server, RuntimeRecord? DefaultServer);
 }

@@ -1,10 +1,11 @@
+using System.Text.RegularExpressions;
 using BleepStore.Cli.Printing;
 using BleepStore.Common;
 
 namespace BleepStore.Cli.Monitoring;
 
 /// <summary>Lays out the status as a column of labels and a column of text.</summary>
-internal static class StatusLayout
+internal static partial class StatusLayout
 {
     private const int LabelWidth = 12;
     private const int TextWidth = 88;
@@ -12,11 +13,11 @@ internal static class StatusLayout
     public static IEnumerable<string> Label(string label, IEnumerable<string> lines) =>
         lines.Select((line, index) => (index == 0 ? label : "").PadRight(LabelWidth) + line);
 
-    /// <summary>Escapes control characters, and breaks the text into lines.</summary>
+    /// <summary>Escapes control characters, and breaks the text into lines. A command stays on one line, so that it can be pasted.</summary>
     public static IEnumerable<string> Wrap(string text)
     {
         var line = "";
-        foreach (var word in TerminalText.Escape(text).Split(' '))
+        foreach (var word in Word().Matches(TerminalText.Escape(text)).Select(match => match.Value))
         {
             if (line.Length > 0 && line.Length + 1 + word.Length > TextWidth)
             {
@@ -45,4 +46,11 @@ internal static class StatusLayout
             < 2 * 86_400 => Plural.Count(seconds / 3600, "hour"),
             _ => Plural.Count(seconds / 86_400, "day"),
         };
+
+    [GeneratedRegex(
+        $"(?<=^| )(?:{AdvisedCommands.Pattern}|[^ ])*",
+        RegexOptions.ExplicitCapture,
+        matchTimeoutMilliseconds: 1000
+    )]
+    private static partial Regex Word();
 }

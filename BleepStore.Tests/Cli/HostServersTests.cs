@@ -2,8 +2,10 @@ using BleepStore.Admin.Local;
 using BleepStore.Api.CommandLine;
 using BleepStore.Cli;
 using BleepStore.Cli.Connection;
+using BleepStore.Cli.Monitoring;
 using BleepStore.Configuration.Sources;
 using BleepStore.Tests.Support.Servers;
+using BleepStore.Transfer.Backups;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Cli;
@@ -65,6 +67,31 @@ public sealed class HostServersTests : IAsyncLifetime
 
         output.ToString().ShouldContain("photos");
         errors.ToString().ShouldContain($"Using this host's server at http://127.0.0.1:{_record.Port}");
+    }
+
+    [Fact]
+    public async Task The_advice_of_a_status_selects_the_only_server()
+    {
+        var target = _home.Join("my backups");
+        _server.Services.GetRequiredService<BackupStatus>().RecordFailure(target, "No drive.", scheduledAt: null);
+        await using var output = new StringWriter();
+
+        await CommandLineApp.RunAsync(["status"], _variables, output, output);
+
+        output.ToString().ShouldContain($"'bleepstore backup '{target}' --data '{_record.StorePath}''.");
+        string[] advised = ["backup", target, "--data", _record.StorePath!];
+        (await CommandLineApp.RunAsync(advised, _variables, output, output)).ShouldBe(0, output.ToString());
+    }
+
+    [Fact]
+    public void Advice_for_a_server_without_files_runs_in_its_directory()
+    {
+        var root = CommandLineApp.BuildRoot(new CommandBuilder(_variables, TextWriter.Null, TextWriter.Null));
+        var stateless = _record with { StorePath = null, WorkingDirectory = "/srv/s3" };
+
+        var advice = new AdvisedCommands(root.Parse("status"), _variables, stateless).Complete("'bleepstore backup'");
+
+        advice.ShouldBe("'env -C /srv/s3 bleepstore backup'");
     }
 
     [Fact]

@@ -36,7 +36,8 @@ internal sealed class BackupDamage(IMetadataStore metadata, BackupOptions option
         await reading.WaitAsync(ReadTimeout, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    public async Task ReadAsync(IBackupTarget target, CancellationToken cancellationToken)
+    /// <summary>Reads a target. Returns true if it has a marked snapshot.</summary>
+    public async Task<bool> ReadAsync(IBackupTarget target, CancellationToken cancellationToken)
     {
         var repository = new BackupRepository(target);
         if (await repository.Marks.ListAsync(cancellationToken) is [.., var latest] marked)
@@ -53,6 +54,8 @@ internal sealed class BackupDamage(IMetadataStore metadata, BackupOptions option
         {
             _findings.TryRemove(target.Name, out _);
         }
+
+        return _findings.ContainsKey(target.Name);
     }
 
     private async Task ReadAllAsync()

@@ -9,12 +9,22 @@ internal sealed partial class BackupJobs : IAsyncDisposable
 {
     private readonly BackupRunner _work;
     private readonly BackupStatus _status;
+    private readonly BackupDamage _damage;
+    private readonly TimeProvider _time;
     private readonly ILogger<BackupJobs> _logger;
 
-    public BackupJobs(BackupRunner work, BackupStatus status, TimeProvider time, ILogger<BackupJobs> logger)
+    public BackupJobs(
+        BackupRunner work,
+        BackupStatus status,
+        BackupDamage damage,
+        TimeProvider time,
+        ILogger<BackupJobs> logger
+    )
     {
         _work = work;
         _status = status;
+        _damage = damage;
+        _time = time;
         _logger = logger;
         Slot = new RunSlot("backup", finding => Log.CorruptionFound(_logger, finding), LogEnd, time);
     }
@@ -73,12 +83,18 @@ internal sealed partial class BackupJobs : IAsyncDisposable
         Snapshot = null;
         SnapshotManifest? snapshot = null;
         string? error = null;
+        var isMarked = false;
+        var startedAt = _time.GetUtcNow();
         try
         {
             snapshot = await _work.RunAsync(target, settings, run, cancellationToken);
             Snapshot = snapshot.Name;
             var replacement = await CheckReplacementAsync(target, snapshot, cancellationToken);
             run.AddLimitation(replacement?.ToString());
+            if (run.GetTotals().Damaged > 0 || _damage.Findings.Any())
+            {
+                isMarked = await _damage.ReadAsync(target, cancellationToken);
+            }
         }
         catch (Exception e)
         {
@@ -90,7 +106,19 @@ internal sealed partial class BackupJobs : IAsyncDisposable
             await target.DisposeAsync();
             if (!cancellationToken.IsCancellationRequested && _status.Tracks(target.Name))
             {
-                _status.RecordRun(snapshot, hasFoundDamage: run.GetTotals().Damaged > 0, error);
+                Record();
+            }
+        }
+
+        void Record()
+        {
+            if (snapshot is null)
+            {
+                _status.RecordFailure(target.Name, error, settings.IsScheduled ? startedAt : null);
+            }
+            else
+            {
+                _status.RecordRun(target.Name, snapshot, hasUnmarkedDamage: run.GetTotals().Damaged > 0 && !isMarked);
             }
         }
     }

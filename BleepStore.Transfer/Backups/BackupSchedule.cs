@@ -67,14 +67,14 @@ internal sealed partial class BackupSchedule(
         status.RecordReceipt(await work.FindReceiptAsync(target, cancellationToken));
         if (await work.FindLatestAsync(target, cancellationToken) is { } latest)
         {
-            status.RecordExisting(latest);
-            await damage.ReadAsync(target, cancellationToken);
-            await jobs.CheckReplacementAsync(target, latest, cancellationToken);
-
             // If the clock was wrong during a backup, that snapshot can be dated in the future. Use the absolute value of its age, so that
             // a date far in the future does not postpone backups.
             var age = time.GetUtcNow() - latest.TakenAt;
-            if (age.Duration() < options.Interval)
+            var isRecent = age.Duration() < options.Interval;
+            status.RecordExisting(latest, isRecent);
+            await damage.ReadAsync(target, cancellationToken);
+            await jobs.CheckReplacementAsync(target, latest, cancellationToken);
+            if (isRecent)
             {
                 return Min(options.Interval - age, _retryDelay);
             }

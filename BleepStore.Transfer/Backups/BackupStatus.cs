@@ -9,21 +9,16 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
 {
     private static readonly TimeSpan Slack = TimeSpan.FromMinutes(5);
 
-    private static readonly StatusFinding CorruptSource = StatusKinds.BackupFailed.Create(
-        "The last backup found corrupt or missing object data."
-    ) with
-    {
-        Action = StatusAction.Run(
-            "Restore or delete the objects that 'bleepstore check --deep' lists, and run",
-            "backup"
-        ),
-        Subject = StatusSubjects.ObjectData,
-    };
-
     private readonly Lock _lock = new();
     private volatile State _state = new();
 
     public string Name => "backup";
+
+    // The finding names it, because the operator's shell may lack the server's settings.
+    private string ScheduledTarget =>
+        options.Target is { } target && BackupTargets.IsValid(target)
+            ? BackupTargets.Normalize(target)
+            : options.Target ?? "";
 
     /// <summary>The time at which the latest complete snapshot was taken, if known.</summary>
     public DateTimeOffset? LastSuccess => _state.LastSuccess;
@@ -43,39 +38,35 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
             && BackupTargets.Normalize(options.Target) == BackupTargets.Normalize(target)
         );
 
-    /// <summary>Records the outcome of a run.</summary>
-    /// <param name="snapshot">The snapshot that the run wrote, if any.</param>
-    /// <param name="error">Why it wrote none.</param>
-    public void RecordRun(SnapshotManifest? snapshot, bool hasFoundDamage, string? error)
+    /// <summary>Records a run that wrote a snapshot.</summary>
+    /// <param name="hasUnmarkedDamage">True if it found damage in the target that <see cref="BackupDamage"/> does not report.</param>
+    public void RecordRun(string target, SnapshotManifest snapshot, bool hasUnmarkedDamage)
     {
-        var failure = hasFoundDamage ? CorruptSource : null;
-        if (snapshot is null)
-        {
-            failure = StatusKinds.BackupFailed.Create($"The last backup failed: {error}");
-        }
-
-        Update(state =>
-            state with
-            {
-                LastSuccess = snapshot is { Damaged: 0 } ? snapshot.TakenAt : state.LastSuccess,
-                LastRunAt = time.GetUtcNow(),
-                Failure = failure,
-                TargetError = null,
-                Failures = state.Failures + (failure is null ? 0 : 1),
-            }
-        );
+        var damage = StatusKinds.BackupDamaged.Create($"The last backup found missing or corrupt files in {target}.");
+        var failure = FindFailure(target, snapshot) ?? (hasUnmarkedDamage ? damage : null);
+        Record(snapshot.Damaged == 0 ? snapshot.TakenAt : null, failure, scheduledAt: null);
     }
 
-    /// <summary>Records a snapshot found in the target, such as one written before a restart or by another server.</summary>
-    public void RecordExisting(SnapshotManifest snapshot) =>
+    /// <summary>Records a run that failed.</summary>
+    /// <param name="scheduledAt">When the schedule started the run, or null if an operator did.</param>
+    public void RecordFailure(string target, string? error, DateTimeOffset? scheduledAt) =>
+        Record(success: null, Failed(target, $"The last backup failed: {error}"), scheduledAt);
+
+    /// <summary>Records the latest snapshot in the scheduled target, such as one written before a restart or by another server.</summary>
+    /// <param name="isRecent">True if the snapshot is so recent that no backup is due.</param>
+    public void RecordExisting(SnapshotManifest snapshot, bool isRecent) =>
         Update(state =>
-            state with
+        {
+            // The schedule started that run only because it could not see this snapshot, as before the drive was mounted. No retry follows.
+            var wasNeedless = isRecent && snapshot.TakenAt < state.FailedScheduleAt;
+            var keepsFailure = snapshot.TakenAt <= state.LastRunAt && !wasNeedless;
+            return state with
             {
                 LastSuccess = snapshot.Damaged == 0 ? snapshot.TakenAt : state.LastSuccess,
-                Failure = snapshot.TakenAt <= state.LastRunAt ? state.Failure : FindFailure(snapshot),
+                Failure = keepsFailure ? state.Failure : FindFailure(ScheduledTarget, snapshot),
                 TargetError = null,
-            }
-        );
+            };
+        });
 
     /// <summary>
     /// Takes <see cref="LastSuccess"/> from the store's own record of its last backup. The backup age is then known after a restart, even
@@ -127,22 +118,60 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
         return state.Replacement is { } replacement ? findings.Append(replacement) : findings;
     }
 
-    public string? FindProblem() =>
-        HasFailed
-            ? "The last backup failed or found corrupt data, or the backup target is unavailable. Run 'bleepstore status' for the cause."
-            : ListFindings().FirstOrDefault(finding => finding.IsProblem)?.ToString();
+    /// <summary>Health reports need no authentication, so the message does not name the target.</summary>
+    public string? FindProblem()
+    {
+        if (HasFailed)
+        {
+            return "The last backup failed or found corrupt data, or the backup target is unavailable. Run 'bleepstore status' for the cause.";
+        }
+
+        var overdue = ListFindings().FirstOrDefault(finding => finding.IsProblem);
+        return overdue is null ? null : $"{overdue.Message} {StatusKinds.BackupOverdue.Action.Text}";
+    }
 
     /// <summary>Also finds an overdue backup on a server that does not take the scheduled backups itself.</summary>
     /// <param name="lastSuccess">The time of the store's last backup, from <see cref="BackupHistory"/>.</param>
     public string? FindProblem(DateTimeOffset? lastSuccess) => Assess(lastSuccess).FirstOrDefault()?.ToString();
 
-    private static StatusFinding? FindFailure(SnapshotManifest snapshot) => snapshot.Damaged > 0 ? CorruptSource : null;
+    private static StatusFinding Failed(string target, string message) =>
+        StatusKinds.BackupFailed.Create(message) with
+        {
+            Action = StatusAction.Run("Fix the cause, and run", "backup", target),
+        };
+
+    // A manifest counts only what the run could not read from the store, and no damage in the target.
+    private static StatusFinding? FindFailure(string target, SnapshotManifest snapshot) =>
+        snapshot.Damaged == 0
+            ? null
+            : StatusKinds.BackupFailed.Create("The last backup found corrupt or missing object data.") with
+            {
+                Action = StatusAction.Run(
+                    "Restore or delete the objects that 'bleepstore check --deep' lists, and run",
+                    "backup",
+                    target
+                ),
+                Subject = StatusSubjects.ObjectData,
+            };
+
+    private void Record(DateTimeOffset? success, StatusFinding? failure, DateTimeOffset? scheduledAt) =>
+        Update(state =>
+            state with
+            {
+                LastSuccess = success ?? state.LastSuccess,
+                LastRunAt = time.GetUtcNow(),
+                FailedScheduleAt = scheduledAt,
+                Failure = failure,
+                TargetError = null,
+                Failures = state.Failures + (failure is null ? 0 : 1),
+            }
+        );
 
     private StatusFinding[] Assess(DateTimeOffset? lastSuccess)
     {
         if (_state.TargetError is { } error)
         {
-            return [StatusKinds.BackupFailed.Create($"The scheduled backup could not start: {error}")];
+            return [Failed(ScheduledTarget, $"The scheduled backup could not start: {error}")];
         }
 
         if (_state.Failure is { } failure)
@@ -157,7 +186,10 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
             [
                 StatusKinds.BackupOverdue.Create(
                     "No backup has completed in more than two backup intervals (backup.interval)."
-                ),
+                ) with
+                {
+                    Action = StatusAction.Run("Run", "backup", ScheduledTarget),
+                },
             ]
             : [];
     }
@@ -173,6 +205,7 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
     private sealed record State(
         DateTimeOffset? LastSuccess = null,
         DateTimeOffset? LastRunAt = null,
+        DateTimeOffset? FailedScheduleAt = null,
         DateTimeOffset? LeaderSince = null,
         StatusFinding? Failure = null,
         string? TargetError = null,

@@ -92,7 +92,8 @@ internal sealed class PoolSimulation
         _retries = _retries.FindAll(blob => !TryPlace(blob));
         Obstacle =
             _retries.Count > 0 ? MoveObstacles.Explain(Layout, _retries[0].Length)
-            : _abandoned.Blobs > 0 ? "Too few disks have enough free space. Add a disk, or delete objects."
+            : _abandoned.Blobs > 0
+                ? $"Too few disks have enough free space. Add a disk, or delete objects. {StatusKinds.VersionsNote}"
             : null;
     }
 

@@ -99,7 +99,7 @@ internal static class MoveObstacles
         if (layout.IsShortOfSpace(length))
         {
             return $"The code {code} needs free space on {code.Width} disks in enough failure domains, but there is too little on {Name(full)}. "
-                + "Add a disk, or delete objects.";
+                + $"Add a disk, or delete objects. {StatusKinds.VersionsNote}";
         }
 
         if (offline.Count > 0)

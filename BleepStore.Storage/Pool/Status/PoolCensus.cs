@@ -225,6 +225,20 @@ internal sealed class PoolCensus(
         int Reduce(int failures) => Math.Max(0, failures - offline);
     }
 
+    private static StatusFinding DescribeOffline(DiskEntry entry, string problem)
+    {
+        var state = entry.State == DiskState.Failed ? "has failed" : "is offline";
+        var finding = StatusKinds.DiskOffline.Create($"Disk {entry} {state}: {problem}", entry.Id.ToString());
+        if (entry.Node.Length == 0)
+        {
+            return finding;
+        }
+
+        // Only the node with the drive can replace it.
+        var action = finding.Action with { Text = $"On node {entry.Node}: {finding.Action.Text}" };
+        return finding.On(entry.Node) with { Action = action };
+    }
+
     private static StatusFinding[] DescribeHeldRepair(List<DiskEntry> held) =>
         held.Count == 0
             ? []
@@ -353,12 +367,7 @@ internal sealed class PoolCensus(
             var entry = layout.FindEntry(disk.Id)!;
             if (entry.IsMember && disk.Status.Problem is { } problem)
             {
-                yield return StatusKinds
-                    .DiskOffline.Create(
-                        $"Disk {entry} {(entry.State == DiskState.Failed ? "has failed" : "is offline")}: {problem}",
-                        entry.Id.ToString()
-                    )
-                    .On(entry.Node);
+                yield return DescribeOffline(entry, problem);
             }
             else if (entry.IsMember && disk.Status.WriteProblem is { } writeProblem)
             {

@@ -85,7 +85,9 @@ internal static class StatusProbe
     public static async Task ShouldCureAsync(Func<TestServer> server, StatusKind kind, Func<Task>? manualStep = null)
     {
         var finding = await server().WaitForCauseAsync(kind);
-        (await server().RunCommandAsync("status")).Output.ShouldContain(finding.Action.Text);
+        var screen = (await server().RunCommandAsync("status")).Output;
+        var selector = $" --url {server().AdminEndpoint!.AbsoluteUri}";
+        screen.Replace(selector, "", StringComparison.Ordinal).ShouldContain(finding.Action.Text);
 
         await (manualStep?.Invoke() ?? Task.CompletedTask);
         if (finding.Action.Command is { } command)

@@ -108,14 +108,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The data disk of {{ $labels.instance }} will be full within a day."
-          description: Expand the disk or delete objects.
+          description: Expand the disk, or delete objects and their versions.
 
       - alert: BleepStoreDiskFull
         expr: sum by (namespace, job, instance) (rate(bleepstore_http_requests_total{job=~"bleepstore.*", status="507"}[10m])) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} rejects writes because a disk is full."
-          description: Expand the disk or delete objects.
+          description: Expand the disk, or delete objects and their versions.
 
       - alert: BleepStoreMetadataDiskLow
         expr: |
@@ -252,7 +252,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Disk {{ $labels.location }} of {{ $labels.job }} is more than 90% full."
-          description: Add space or delete objects.
+          description: Add space, or delete objects and their versions.
 
       - alert: BleepStoreObjectsUnderReplicated
         expr: max by (namespace, job) (bleepstore_pool_under_replicated_blobs{job=~"bleepstore.*"}) > 0

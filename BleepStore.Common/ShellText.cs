@@ -1,4 +1,4 @@
-namespace BleepStore.Cli.Printing;
+namespace BleepStore.Common;
 
 /// <summary>Formats values for commands that the user pastes into a POSIX shell.</summary>
 internal static class ShellText
