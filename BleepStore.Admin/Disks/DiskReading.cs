@@ -29,7 +29,7 @@ internal sealed record DiskReading(
     private const int MinFreeInodes = 8;
 
     private static readonly StatusAction FreeInodes = StatusAction.Read(
-        "Delete other files or objects from it, or expand its file system.",
+        $"Delete other files or objects from it, or expand its file system. {StatusKinds.VersionsNote}",
         "docs/operate/maintenance.md#full-disks"
     );
 
@@ -180,8 +180,9 @@ internal sealed record DiskReading(
             (checksum, "checksum error"),
         ];
         var found = counts.Where(entry => entry.Count > 0).Select(entry => Plural.Count(entry.Count, entry.Noun));
-        return StatusKinds.DiskErrors.Create(
+        var finding = StatusKinds.DiskErrors.Create(
             $"The disk of {Status.Path} has had {string.Join(" and ", found)} since the server started."
         );
+        return IsInPool && !Status.IsWritable ? finding with { Subject = StatusSubjects.ReadOnlyDisk } : finding;
     }
 }

@@ -13,9 +13,13 @@ internal static class RedundancyText
         var survives = status.CurrentTolerance;
         var members = status.Disks.Where(disk => disk.State is DiskState.Active or DiskState.Failed).ToList();
         var name = code.Data > 1 ? $"Erasure code {code}" : $"Code {code} ({Plural.Count(code.Width, "replica")})";
+        var online = members.Count(disk => disk.Status.IsOnline);
+        var total = Plural.Count(members.Count, "disk");
+        var disks =
+            online == members.Count ? total : string.Create(CultureInfo.InvariantCulture, $"{online} of {total}");
         List<string> sentences =
         [
-            $"{name} on {Plural.Count(members.Count, "disk")} {Survives(survives.Disks, "disk")}{(survives == status.Tolerance ? "" : " at the moment")}.",
+            $"{name} on {disks} {Survives(survives.Disks, "disk")}{(survives == status.Tolerance ? "" : " at the moment")}.",
         ];
         if (survives.Devices < survives.Disks)
         {

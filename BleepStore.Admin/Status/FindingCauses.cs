@@ -34,6 +34,7 @@ internal static class FindingCauses
         new([ScrubIncomplete], [.. Outages, DiskOffline, TierUnavailable]),
         new([TierUnavailable], [.. Outages, OwnershipMismatch]),
         new([DiskLow, DiskErrors], [StorageUnavailable]),
+        new([DiskErrors], [DiskReadOnly], StatusSubjects.ReadOnlyDisk),
         new([MetadataDiskFull, MetadataDiskLow], [StorageFull, DiskLow], CauseSubject: StatusSubjects.SharedDisk),
         new([DiskLow], [MetadataDiskFull], StatusSubjects.SharedDisk),
         new([BackupFailed, RequestsFailing], [ObjectDataCorrupt], StatusSubjects.ObjectData),

@@ -80,6 +80,9 @@ internal sealed class DiskDirectory(string path, bool isConfigured, LocalDiskSet
         private int _remaining;
         private long _healthyProbes;
 
+        /// <summary>True if the disk has failed with errors, and has not worked for a long time since.</summary>
+        public bool HasFailures => _failures > 0;
+
         public void CountHealthyProbe() => _failures = ++_healthyProbes >= ProbesToForget ? 0 : _failures;
 
         public void CountFailure()

@@ -42,6 +42,7 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
     private DateTimeOffset? _answeredAt;
     private int _writeErrors;
     private bool _hasUntestedError;
+    private bool _mayBeDead;
     private volatile string? _problem;
     private volatile string? _writeProblem;
 
@@ -148,6 +149,9 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
     /// <summary>Returns true if a call has failed since this method last returned. The caller must then test the disk with a write.</summary>
     public bool TakeUntestedError() => Interlocked.Exchange(ref _hasUntestedError, false);
 
+    /// <summary>Returns true if a call has failed as on a dead drive since this method last returned. See <see cref="DriveReadTest"/>.</summary>
+    public bool TakeSignOfDeath() => Interlocked.Exchange(ref _mayBeDead, false);
+
     /// <summary>Ends <see cref="IsIdle"/>. Periodic checks must not call this, or they would keep each other running.</summary>
     public void RecordUse() => Volatile.Write(ref _usedAt, Now);
 
@@ -190,6 +194,7 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
         if (IsDiskError(exception) && exception is not DirectoryNotFoundException)
         {
             errors.AddRead(IsFromDrive(exception));
+            Volatile.Write(ref _mayBeDead, true);
             Volatile.Write(ref _hasUntestedError, true);
         }
     }
@@ -224,6 +229,7 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
         }
 
         errors.AddWrite(IsFromDrive(exception));
+        Volatile.Write(ref _mayBeDead, true);
         if (exception is UnauthorizedAccessException)
         {
             // The next probe finds out whether the whole disk is read-only. The disk keeps serving reads either way.

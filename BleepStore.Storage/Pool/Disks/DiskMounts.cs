@@ -303,6 +303,11 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
     {
         var device = DiskDevice.Of(directory.Content.RealPath);
         var space = new DiskSpaceBudget(_devices.GetOrAdd(device, static _ => new()), settings.MinFree);
+        if (directory.Backoff.HasFailures)
+        {
+            RequireReadable(directory);
+        }
+
         try
         {
             return DiskSession.Open(directory, writeProblem, device, space, _packSequence, settings);
@@ -319,6 +324,7 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
                 directory.Backoff.CountFailure();
             }
 
+            RequireReadable(directory);
             return DiskSession.Open(
                 directory,
                 DiskSession.DescribeWriteError(e),
@@ -330,6 +336,15 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
         }
     }
 
+    // Opening a disk read-only needs only its marker files, which the page cache can hold long after the drive has died.
+    private static void RequireReadable(DiskDirectory directory)
+    {
+        if (new DriveReadTest(directory.FileSystem, directory.Path, health: null).FindProblem() is { } problem)
+        {
+            throw new IOException(problem);
+        }
+    }
+
     /// <summary>Returns the reason why the content of a directory is not a usable disk, or null.</summary>
     public string? FindProblem(DiskDirectory directory)
     {
@@ -338,11 +353,11 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
         if (content.Problem is not null || content.Identity is not { Id: var id })
         {
             var offline = FindOffline(directory);
-            var name = offline?.Id.ToString() ?? path;
+            var name = offline?.Id.ToString() ?? ShellText.Quote(path);
             return content.Problem
                 ?? (
                     offline is null && FindUnlocated(directory) is null
-                        ? $"The directory is not a disk yet. To use it, run 'bleepstore disk add {path}'."
+                        ? $"The directory is not a disk yet. To use it, run 'bleepstore disk add {ShellText.Quote(path)}'."
                         : $"The directory has no {DiskIdentity.FileName}. Mount the disk, or run 'bleepstore disk replace {name}' if this is a new drive."
                 );
         }

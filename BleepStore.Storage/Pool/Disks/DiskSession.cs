@@ -214,7 +214,7 @@ internal sealed class DiskSession
     /// Measures the disk's free space. Marks the disk as failed if it was unmounted, was exchanged for a copy or returns errors, and as
     /// read-only if it denies writes. Does not wake an idle disk that shows no sign of trouble. Blocks the calling thread.
     /// </summary>
-    /// <param name="testsWrites">True to write to the disk even if no call has failed.</param>
+    /// <param name="testsWrites">True to read from and write to the disk even if no call has failed.</param>
     public void Probe(bool testsWrites = false)
     {
         try
@@ -224,6 +224,12 @@ internal sealed class DiskSession
             if (FindAbsence(mayWake) is { } absence)
             {
                 Health.Fail(absence);
+                return;
+            }
+
+            if ((Health.TakeSignOfDeath() || testsWrites) && Files.TestReads() is { } death)
+            {
+                Health.Fail(death, hasIoErrors: true);
                 return;
             }
 

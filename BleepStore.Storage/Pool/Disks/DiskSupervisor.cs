@@ -17,6 +17,10 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
     // While a node joins the cluster, its list of members can be briefly incomplete.
     private static readonly TimeSpan DepartureDelay = TimeSpan.FromSeconds(3);
 
+    // The free space of a busy disk crosses the limit again and again.
+    private static readonly TimeSpan FullLogPause = TimeSpan.FromMinutes(10);
+
+    private readonly ConcurrentDictionary<DiskId, long> _lastFull = new();
     private readonly ConcurrentDictionary<DiskId, long> _offlineSince = new();
     private readonly ConcurrentDictionary<DiskId, bool> _readOnly = new();
 
@@ -24,7 +28,7 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
     public TimeSpan? OfflineFor(DiskId disk) =>
         _offlineSince.TryGetValue(disk, out var since) ? pool.Time.GetElapsedTime(since) : null;
 
-    /// <summary>Records and logs which disks have gone offline, become read-only or returned.</summary>
+    /// <summary>Records and logs which disks have gone offline, become read-only or full, or returned.</summary>
     public void Observe()
     {
         var layout = pool.Layout;
@@ -51,6 +55,11 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
             else if (_readOnly.TryAdd(entry.Id, value: true))
             {
                 LogReadOnly(pool.Logger, entry, problem);
+            }
+
+            if (entry.IsMember && layout.Find(entry.Id)?.Status.IsFull == true)
+            {
+                ObserveFull(entry);
             }
         }
     }
@@ -235,6 +244,16 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
             || !layout.ChooseTargets(replicas, [], shardLength: 1, seed: 0).Contains(null);
     }
 
+    private void ObserveFull(DiskEntry entry)
+    {
+        var isNew = !_lastFull.TryGetValue(entry.Id, out var last) || pool.Time.GetElapsedTime(last) >= FullLogPause;
+        _lastFull[entry.Id] = pool.Time.GetTimestamp();
+        if (isNew)
+        {
+            LogFull(pool.Logger, entry, StatusKinds.DiskFull.Action.Text);
+        }
+    }
+
     private IEnumerable<DiskEntry> ListOverdue(PoolLayout layout) =>
         layout.Map.Disks.Where(entry =>
             entry.State == DiskState.Active
@@ -319,6 +338,9 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
         "Disk {Disk} is read-only, and receives no shards until it accepts writes again: {Reason}"
     )]
     private static partial void LogReadOnly(ILogger logger, DiskEntry disk, string reason);
+
+    [LoggerMessage(9940, LogLevel.Warning, "Disk {Disk} is full. Uploads fail if too few disks have space. {Advice}")]
+    private static partial void LogFull(ILogger logger, DiskEntry disk, string advice);
 
     [LoggerMessage(4894, LogLevel.Information, "Disk {Disk} is online")]
     private static partial void LogOnline(ILogger logger, DiskEntry disk);

@@ -17,6 +17,8 @@ public sealed class FindingCauseTests
     [InlineData("restart_would_fail:a blobs_unreadable disk_offline", "disk_offline restart_would_fail")]
     [InlineData("redundancy_reduced repair_blocked disk_full", "disk_full")]
     [InlineData("redundancy_reduced disk_full", "disk_full redundancy_reduced")]
+    [InlineData("disk_errors:a:read_only_disk disk_read_only", "disk_read_only")]
+    [InlineData("disk_errors:a disk_read_only", "disk_read_only disk_errors")]
     [InlineData("backup_failed:a storage_full", "storage_full backup_failed")]
     [InlineData("node_unreachable:b disk_offline:c", "node_unreachable disk_offline")]
     [InlineData("quorum_lost metadata_unavailable:a node_unreachable:b", "metadata_unavailable node_unreachable")]
@@ -111,7 +113,8 @@ public sealed class FindingCauseTests
 
             screen.Split('\n').Length.ShouldBe(8, screen);
             screen.ShouldContain($"{warnings[0].Code}: word");
-            screen.ShouldContain(count > 2 ? $"and {count - 2} more warning" : "what to do.");
+            screen.ShouldContain($"Next: {warnings[0].Action.Text}");
+            screen.Contains($"{count - 1} more warning", StringComparison.Ordinal).ShouldBe(count > 1);
         }
     }
 

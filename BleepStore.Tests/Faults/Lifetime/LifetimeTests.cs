@@ -11,6 +11,18 @@ public sealed class LifetimeTests(ITestOutputHelper output)
     [Part(Parts.Smoke)]
     public Task A_store_keeps_its_promises_for_a_lifetime() => RunAsync([LifetimePlan.Draw(1)], postgres: null);
 
+    [Fact]
+    [Part(Parts.Slow)]
+    public Task A_pool_outlives_a_drive_that_dies_while_mounted() =>
+        RunAsync(
+            [
+                LifetimePlan.Tour(1, "dead-drive"),
+                LifetimePlan.Tour(2, "dead-drive"),
+                LifetimePlan.Tour(5, "dead-drive"),
+            ],
+            postgres: null
+        );
+
     // Add each seed that has found a fault.
     [Theory]
     [Part(Parts.LongFaults)]
@@ -30,7 +42,7 @@ public sealed class LifetimeTests(ITestOutputHelper output)
             LifetimePlan.Draw(3),
             LifetimePlan.Draw(5),
             .. LifetimePlan.Tour(0).Split(),
-            .. LifetimePlan.Tour(1, "lost-disk", "drain", "code", "lost-metadata").Split(),
+            .. LifetimePlan.Tour(1, "lost-disk", "dead-drive", "drain", "code", "lost-metadata").Split(),
         ];
 
         var coverage = await RunAsync(plans, (await SharedServers.GetPostgresAsync()).ConnectionString);

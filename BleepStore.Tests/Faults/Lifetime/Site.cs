@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using BleepStore.Storage.FileSystem;
 using BleepStore.Tests.Maintenance.Ownership;
 using BleepStore.Tests.S3.Fuzz;
 using BleepStore.Tests.Storage.Gateways;
@@ -38,6 +39,9 @@ internal sealed class Site(World world, string name, SiteSettings settings) : IA
 
     /// <summary>The versions whose tags and ACL were read here. The model replaces a version's record whenever the version changes.</summary>
     public HashSet<ModelVersion> Inspected { get; } = new(ReferenceEqualityComparer.Instance);
+
+    /// <summary>A disk's directory, and the file system that it gets at the next start.</summary>
+    public (string Path, IFileSystem Files)? FaultyDrive { get; set; }
 
     public bool IsRunning => _first is not null;
 
@@ -224,6 +228,8 @@ internal sealed class Site(World world, string name, SiteSettings settings) : IA
                     disks with
                     {
                         Packs = disks.Packs with { PackSizeBytes = 512 << 10, MaxEntries = 8 },
+                        FileSystemOf = path =>
+                            FaultyDrive is { } drive && drive.Path == path ? drive.Files : disks.FileSystemOf(path),
                     };
             },
         };

@@ -67,6 +67,7 @@ internal static class StepKinds
         new("full-disk", 2, OutageEvents.FillDisksAsync) { Layouts = Local },
         new("to-pool", 1, DiskEvents.ConvertToPoolAsync) { Layouts = [Layout.OneDisk] },
         new("lost-disk", 3, DiskEvents.LoseDiskAsync) { Layouts = Pool },
+        new("dead-drive", 2, DeadDriveEvents.KillDriveAsync) { Layouts = Pool },
         new("drain", 3, DiskEvents.DrainAsync) { Layouts = Pool },
         new("code", 3, DiskEvents.ChangeCodeAsync) { Layouts = Pool },
         new("lost-metadata", 3, DiskEvents.LoseMetadataAsync) { Layouts = Pool },
