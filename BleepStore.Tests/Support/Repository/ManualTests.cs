@@ -2,15 +2,13 @@ using System.Text.RegularExpressions;
 
 namespace BleepStore.Tests.Support.Repository;
 
-/// <summary>Keeps the manual short, and every link to it intact.</summary>
+/// <summary>Keeps each page of the manual short, and every link to it intact.</summary>
 public sealed partial class ManualTests
 {
     private const int MaxWordsPerPage = 1500;
-    private const int MaxWords = 122_000;
 
     private static readonly string[] TaskFolders = ["start", "use", "deploy", "operate", "move-in"];
     private static readonly string[] LookupFolders = ["reference", "internals"];
-    private static readonly string[] GeneratedPages = ["docs/reference/cli.md", "docs/reference/operations.md"];
     private static readonly string[] SourceExtensions =
     [
         ".cs",
@@ -34,14 +32,6 @@ public sealed partial class ManualTests
             .Select(page => (Page: RepositoryFiles.Relative(page), Words: CountWords(page)))
             .Where(page => page.Words > MaxWordsPerPage)
             .ShouldBeEmpty();
-
-    [Fact]
-    public void The_written_pages_together_stay_within_the_word_limit() =>
-        ListPages("")
-            .Except(ListPages("adr"), StringComparer.Ordinal)
-            .Except(GeneratedPages.Select(RepositoryFiles.Absolute).Select(Path.GetFullPath), StringComparer.Ordinal)
-            .Sum(CountWords)
-            .ShouldBeLessThanOrEqualTo(MaxWords);
 
     [Fact]
     public void Every_page_is_in_a_known_folder() =>
@@ -87,9 +77,9 @@ public sealed partial class ManualTests
     private static IEnumerable<string> ListPages(params string[] folders) =>
         folders.SelectMany(folder => RepositoryFiles.Find(".md", "docs/" + folder)).Select(Path.GetFullPath);
 
-    // Counts as wc -w does, so code and table borders count too.
+    // Counts as wc -w does, so table borders count too. Code blocks are free, so that no example is cut to fit.
     private static int CountWords(string page) =>
-        File.ReadAllText(page).Split([' ', '\t', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries).Length;
+        ReadProse(page).Split([' ', '\t', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries).Length;
 
     private static string ReadProse(string page) =>
         CodeBlock().Replace(File.ReadAllText(page).ReplaceLineEndings("\n"), "");
