@@ -12,37 +12,33 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.EndToEnd.Formats;
 
 /// <summary>Verifies that a claim, an unfinished scrub and the timelines of a backup target keep their meaning after an upgrade.</summary>
-public sealed class ClaimedPoolFormatTests : IDisposable
+public sealed class ClaimedPoolFormatTests
 {
-    private readonly FormatFixture _fixture = new("claimed-pool-1/stopped");
-
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    private Dictionary<string, string?> Settings => _fixture.AddTier(_fixture.GetPoolSettings());
+    public static TheoryData<string> Fixtures => FormatFixture.List("claimed-pool-");
 
-    private string Target => _fixture.Join("backup");
-
-    public void Dispose() => _fixture.Dispose();
-
-    [Fact]
-    public async Task The_pool_stays_claimed_and_finishes_its_scrub()
+    [Theory]
+    [MemberData(nameof(Fixtures))]
+    public async Task The_pool_stays_claimed_and_finishes_its_scrub(string name)
     {
-        await FormatFixture.VerifyRecordsAsync(_fixture.OpenSqlite(), hasEvents: false);
-        var saved = new ScrubProgress(_fixture.Join("metadata", "scrub.json"), TimeProvider.System);
+        using var fixture = new FormatFixture(name);
+        await FormatFixture.VerifyRecordsAsync(fixture.OpenSqlite(), hasEvents: false);
+        var saved = new ScrubProgress(fixture.Join("metadata", "scrub.json"), TimeProvider.System);
         saved.IsInterrupted.ShouldBeTrue();
         saved.After.ShouldNotBeNull();
         saved.CompletedAt.ShouldBeNull();
-        await MoveHomeAsync();
+        await MoveHomeAsync(fixture);
 
         // Without a schedule, only the saved position can start a scrub.
-        await using var server = await FormatFixture.StartAsync(Settings, options =>
+        await using var server = await FormatFixture.StartAsync(fixture.AddTier(fixture.GetPoolSettings()), options =>
             options.Set("scrub.interval", "0")
         );
 
         var progress = server.Services.GetRequiredService<ScrubProgress>();
         await TestTimeout.UntilAsync(() => progress.CompletedAt is not null);
         progress.HasErrors.ShouldBeFalse();
-        await _fixture.VerifyResponsesAsync(server.Endpoint);
+        await fixture.VerifyResponsesAsync(server.Endpoint);
 
         // An unclaimed copy rejects a write to its tier.
         await server.RunJobAsync("tier_check");
@@ -57,47 +53,71 @@ public sealed class ClaimedPoolFormatTests : IDisposable
         await FormatFixture.RunAsync([], "storage", "status", "--url", server.AdminEndpoint!.ToString());
     }
 
-    [Fact]
-    public async Task Pruning_keeps_the_latest_snapshot_of_each_timeline()
+    [Theory]
+    [MemberData(nameof(Fixtures))]
+    public async Task Pruning_keeps_the_latest_snapshot_of_each_timeline(string name)
     {
-        var snapshots = ListSnapshots();
+        using var fixture = new FormatFixture(name);
+        var settings = fixture.AddTier(fixture.GetPoolSettings());
+        var target = fixture.Join("backup");
+        var snapshots = ListSnapshots(fixture);
         snapshots.Length.ShouldBe(3);
-        var link = Directory.GetFiles(Path.Join(Target, "timelines")).ShouldHaveSingleItem();
+        var link = Directory.GetFiles(Path.Join(target, "timelines")).ShouldHaveSingleItem();
         (await File.ReadAllTextAsync(link, Token)).ShouldContain(snapshots[0]);
 
-        await FormatFixture.RunAsync(Settings, "backup", "prune", Target, "--keep", "1");
+        await FormatFixture.RunAsync(settings, "backup", "prune", target, "--keep", "1");
 
-        ListSnapshots().ShouldBe(snapshots[1..]);
-        await FormatFixture.RunAsync(Settings, "backup", "verify", Target);
+        ListSnapshots(fixture).ShouldBe(snapshots[1..]);
+        await FormatFixture.RunAsync(settings, "backup", "verify", target);
+    }
+
+    [Fact]
+    public async Task A_claim_keeps_its_time()
+    {
+        using var fixture = new FormatFixture("claimed-pool-2/stopped");
+        await using var metadata = fixture.OpenSqlite();
+
+        var origin = await CopyOrigin.FindAsync(metadata, Token);
+
+        origin.ShouldNotBeNull().ClaimedAt.ShouldNotBeNull();
     }
 
     [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    public async Task The_latest_snapshot_of_each_timeline_restores_intact(int position)
+    [InlineData("claimed-pool-1/stopped", 1)]
+    [InlineData("claimed-pool-1/stopped", 2)]
+    [InlineData("claimed-pool-2/stopped", 1)]
+    [InlineData("claimed-pool-2/stopped", 2)]
+    public async Task The_latest_snapshot_of_each_timeline_restores_intact(string name, int position)
     {
-        var settings = _fixture.GetSettings("restored");
+        using var fixture = new FormatFixture(name);
+        var settings = fixture.GetSettings("restored");
 
-        await FormatFixture.RunAsync(settings, "restore", Target, "--snapshot", ListSnapshots()[position]);
+        await FormatFixture.RunAsync(
+            settings,
+            "restore",
+            fixture.Join("backup"),
+            "--snapshot",
+            ListSnapshots(fixture)[position]
+        );
 
         await using var server = await FormatFixture.StartAsync(settings);
-        await _fixture.VerifyResponsesAsync(server.Endpoint);
+        await fixture.VerifyResponsesAsync(server.Endpoint);
     }
 
-    private string[] ListSnapshots() =>
+    private static string[] ListSnapshots(FormatFixture fixture) =>
         [
             .. Directory
-                .GetFiles(Path.Join(Target, "snapshots"), "*.json")
+                .GetFiles(fixture.Join("backup", "snapshots"), "*.json")
                 .Select(path => Path.GetFileNameWithoutExtension(path))
                 .Order(StringComparer.Ordinal),
         ];
 
     // Extracting the fixture makes a further copy. This checks the records that name the pool's home, and moves them to the new directory.
-    private async Task MoveHomeAsync()
+    private static async Task MoveHomeAsync(FormatFixture fixture)
     {
-        var home = StoreHome.Of(new DatabaseIdentity(Id: null, _fixture.Join("metadata", "metadata.db"))).Value;
+        var home = StoreHome.Of(new DatabaseIdentity(Id: null, fixture.Join("metadata", "metadata.db"))).Value;
         await using var metadata = new SqliteMetadataStore(
-            new SqliteMetadataOptions { Path = _fixture.Join("metadata"), ReserveBytes = 0 }
+            new SqliteMetadataOptions { Path = fixture.Join("metadata"), ReserveBytes = 0 }
         );
         var origin = (await CopyOrigin.FindAsync(metadata, Token)).ShouldNotBeNull();
         var previous = origin.ClaimedBy.ShouldNotBeNull();

@@ -60,6 +60,19 @@ public sealed class ReplicationFormatTests
             FormatFixture.RunAsync(0, [], ["replication", .. arguments, "--url", source.AdminEndpoint!.ToString()]);
     }
 
+    [Fact]
+    public async Task A_deleted_key_that_the_destination_still_serves_stays_in_the_status()
+    {
+        using var fixture = new FormatFixture("served-key-1/stopped");
+        await using var server = await FormatFixture.StartAsync(fixture.GetSettings());
+        string[] url = ["--url", server.AdminEndpoint!.ToString()];
+        await fixture.VerifyResponsesAsync(server.Endpoint);
+
+        var listed = await FormatFixture.RunAsync(0, [], ["replication", "differences", "replicated", .. url]);
+
+        listed.ShouldContain("the destination still served an object");
+    }
+
     private static async Task<List<ListedVersion>> ListAsync(TestServer server, string bucket) =>
         [
             .. (await server.Client.ListVersionsAsync(bucket, Token)).Versions.Select(version => new ListedVersion(

@@ -5,7 +5,7 @@ Usage: make.py SERVER KIND FOLDER
 
   SERVER  the release's bleepstore executable
   KIND    sqlite, pool, tiered-pool, journal, sqlite-storage, gateway, postgres, dynamodb, firestore, cluster, database-cluster,
-          replication, replicated-pool, claimed-pool, key-service, backup or export
+          replication, replicated-pool, claimed-pool, served-key, key-service, backup, partial-restore or export
   FOLDER  the output folder, for example BleepStore.Tests/EndToEnd/Formats/postgres-2
 
 Each fixture contains every record type and blob layout. Compressible bodies and low thresholds keep it small.
@@ -15,7 +15,7 @@ import atexit, base64, glob, json, os, shutil, signal, subprocess, sys, zipfile
 import boto3
 
 sys.dont_write_bytecode = True
-from contents import KEYS, Store, fill, fill_documents, fill_identities, fill_links, fill_plain, fill_tier, fill_versions, sign_in, wait_for_transitions
+from contents import KEYS, Store, body, fill, fill_documents, fill_identities, fill_links, fill_plain, fill_tier, fill_versions, sign_in, wait_for_transitions
 from processes import PORT, Server, fetch, run, start_directory, start_vault, temporary_directory, wait_until, write
 
 if len(sys.argv) != 4:
@@ -319,6 +319,32 @@ def make_replicated_pool(data):
     return store
 
 
+def make_served_key(data):
+    """Permanently deletes a replicated key, after which the destination serves an older object of its own."""
+    def add_delete_replication(params, **_):
+        params['body'] = params['body'].replace(b'</Rule>', b'<DeleteReplication><Status>Enabled</Status></DeleteReplication></Rule>')
+
+    def wait_for_replication():
+        run(data, 'replication', 'status', '--wait', '--url', ADMIN_URL, settings=ADMIN)
+
+    server, store = Server(data, ADMIN).ready(), Store()
+    for bucket in 'replicated', 'standby':
+        store.s3.create_bucket(Bucket=bucket)
+        store.s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={'Status': 'Enabled'})
+    store.put('standby', 'deleted', 100)
+    store.s3.meta.events.register('before-call.s3.PutBucketReplication', add_delete_replication)
+    store.s3.put_bucket_replication(Bucket='replicated', ReplicationConfiguration={'Role': 'arn:aws:iam::123456789012:role/unused', 'Rules': [{
+        'Priority': 1, 'Status': 'Enabled', 'Filter': {}, 'DeleteMarkerReplication': {'Status': 'Enabled'},
+        'Destination': {'Bucket': 'arn:aws:s3:::standby'}}]})
+    version = store.put('replicated', 'deleted', 200)
+    wait_for_replication()
+    store.s3.delete_object(Bucket='replicated', Key='deleted', VersionId=version)
+    wait_for_replication()
+    store.expect('/standby/deleted')
+    server.stop()
+    return store
+
+
 def make_claimed_pool(data):
     """Saves a copy of a pool that was claimed and stopped during a scrub, and the backup target that it shares with its original.
 
@@ -369,6 +395,34 @@ def make_backup(data):
     return store
 
 
+def make_partial_restore(data):
+    """Restores a damaged backup without its root key. Saves the restored store, the backup target and the original's tier."""
+    source, target = temporary_directory(), f'{data}/backup'
+    settings = TIER | {'storage.tiers.0.local.root_dir': f'{data}/tier'}
+    server = Server(source, QUEUE | settings).ready()
+    store = fill()
+    store.put('plain', 'damaged', 30000)
+    store.put('plain', 'tiered', 30000, StorageClass='STANDARD_IA')
+    store.put('plain', 'tiered-sse-s3', 30000, StorageClass='STANDARD_IA', ServerSideEncryption='AES256')
+    store.put('plain', 'expired', 100)
+    for key in 'tiered', 'expired':
+        store.expect('/plain/' + key)
+    store.s3.put_bucket_lifecycle_configuration(Bucket='plain', LifecycleConfiguration={'Rules': [
+        {'Status': 'Enabled', 'Filter': {'Prefix': 'expired'}, 'Expiration': {'Date': '2020-01-01T00:00:00Z'}}]})
+    server.stop()
+    run(source, 'backup', target, settings=settings)
+
+    [pack] = glob.glob(f'{target}/packs/*/*')
+    with open(pack, 'r+b') as file:
+        file.seek(file.read().index(body('damaged', 100)))
+        file.write(b'!')
+    run(source, 'backup', 'verify', target, exit_code=5)
+    run(data, 'restore', target, '--partial', '--without-root-key', settings=settings, exit_code=5)
+    Server(data, settings).ready().stop()
+    store.expected = [response for response in store.expected if not response['path'].startswith(('/plain/sse-s3', '/plain/sse-kms'))]
+    return store
+
+
 def make_export(data):
     store = populate(data, {})
     run(data, 'meta', 'export', 'export.json', '--include-credentials')
@@ -390,9 +444,11 @@ KINDS = {
     'database-cluster': lambda data: over_postgres(data, make_cluster),
     'replication': make_replication,
     'replicated-pool': make_replicated_pool,
+    'served-key': make_served_key,
     'claimed-pool': make_claimed_pool,
     'key-service': make_key_service,
     'backup': make_backup,
+    'partial-restore': make_partial_restore,
     'export': make_export,
 }
 if KIND not in KINDS:

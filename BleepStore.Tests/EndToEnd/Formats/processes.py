@@ -38,8 +38,10 @@ def environment(settings):
     return os.environ | {'BLEEPSTORE__' + key.upper().replace('.', '__'): value for key, value in (SETTINGS | settings).items()}
 
 
-def run(data, *arguments, settings=None):
-    subprocess.run([executable(), *arguments], cwd=data, env=environment(settings or {}), check=True)
+def run(data, *arguments, settings=None, exit_code=0):
+    done = subprocess.run([executable(), *arguments], cwd=data, env=environment(settings or {}), check=False)
+    if done.returncode != exit_code:
+        raise SystemExit(f'{arguments} exited with code {done.returncode} instead of {exit_code}.')
 
 
 def wait_until(condition):
