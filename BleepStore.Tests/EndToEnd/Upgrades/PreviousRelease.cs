@@ -6,8 +6,8 @@ namespace BleepStore.Tests.EndToEnd.Upgrades;
 /// <summary>Builds the previous release from the repository's history, and keeps the result for later runs.</summary>
 internal static class PreviousRelease
 {
-    public const string Version = "0.5.0";
-    public const string Commit = "d42c6c88766df862d4ac4e632dc0ece3f1de5324";
+    public const string Version = "0.6.0";
+    public const string Commit = "3c30a6f65a5277248f3251b674dfd00776735121";
 
 #pragma warning disable VSTHRD011 // The factory only queues work to the thread pool, so it cannot deadlock.
     private static readonly Lazy<Task<string>> Executable = new(() => Task.Run(BuildAsync, CancellationToken.None));

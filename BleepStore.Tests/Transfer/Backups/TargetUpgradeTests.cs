@@ -49,31 +49,23 @@ public sealed class TargetUpgradeTests : StoreTest<DynamoEngine>
 
     [Fact]
     [Part(Parts.Upgrades)]
-    public async Task The_previous_release_cannot_change_an_upgraded_target_even_without_its_first_manifest()
+    public async Task The_previous_release_verifies_and_extends_a_target_that_this_build_has_written_to()
     {
         var previous = await PreviousRelease.GetExecutableAsync();
         using var fixture = new BackupFixture();
-        string[] backup = ["backup", fixture.Target, "--keep", "1"];
-        string[] prune = ["backup", "prune", fixture.Target, "--keep", "1"];
         await fixture.Source.ServeOneObjectAsync();
-        (await RunPreviousAsync(backup)).ExitCode.ShouldBe(0);
+        await RunPreviousAsync("backup", fixture.Target);
         await fixture.Source.ServeAsync(client => IntegrityFixture.PutAsync(client, "b"));
         await fixture.BackUpAsync(server: null, "--with-root-key");
 
-        (await RunPreviousAsync(prune)).Describe().ShouldContain("Upgrade BleepStore");
-        File.Delete(Directory.GetFiles(Path.Join(fixture.Target, "snapshots")).Max(StringComparer.Ordinal)!);
-        var files = ListFiles();
-        (await RunPreviousAsync(backup)).Describe().ShouldContain("upgrade BleepStore");
-        await RunPreviousAsync(prune);
+        await RunPreviousAsync("backup", "verify", fixture.Target);
+        await RunPreviousAsync("backup", fixture.Target, "--with-root-key", "--keep", "1");
 
-        ListFiles().ShouldBe(files, ignoreOrder: true);
         await fixture.RestoreAsync();
         fixture.Restored.BlobFiles().Length.ShouldBe(2);
 
-        string[] ListFiles() => Directory.GetFiles(fixture.Target, "*", SearchOption.AllDirectories);
-
-        Task<ToolResult> RunPreviousAsync(string[] arguments) =>
-            ToolProcess.RunAsync(
+        Task<ToolResult> RunPreviousAsync(params string[] arguments) =>
+            ToolProcess.RunSuccessfullyAsync(
                 new ToolCommand(previous, arguments) { Environment = fixture.Source.Environment },
                 Cancellation
             );
