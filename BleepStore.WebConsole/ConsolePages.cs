@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using BleepStore.S3.Operations.OpenApi;
+using BleepStore.S3.Pipeline;
 using Microsoft.Extensions.Primitives;
 
 namespace BleepStore.WebConsole;
@@ -36,6 +37,8 @@ internal sealed class ConsolePages(ConsoleSettings console, ConsoleAddresses add
                 return false;
             }
 
+            RequestTracing.Suppress();
+
             // Use a relative URL, because a proxy may serve this listener under a path prefix.
             context.Response.StatusCode = StatusCodes.Status302Found;
             context.Response.Headers.Location = Path[1..];
@@ -50,6 +53,8 @@ internal sealed class ConsolePages(ConsoleSettings console, ConsoleAddresses add
             return false;
         }
 
+        // One page load fetches over a hundred files, whose traces would bury those of the S3 requests.
+        RequestTracing.Suppress();
         context.Response.Headers.XContentTypeOptions = "nosniff";
         context.Response.Headers.CacheControl = "no-cache";
         if (
