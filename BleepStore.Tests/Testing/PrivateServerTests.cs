@@ -1,3 +1,4 @@
+using System.Reflection.PortableExecutable;
 using System.Runtime.Loader;
 using System.Text.Json.Nodes;
 using BleepStore.S3.Pipeline;
@@ -46,6 +47,25 @@ public sealed class PrivateServerTests
             .Select(Path.GetFileName)
             .Intersect(ServerFiles.Select(Path.GetFileName))
             .ShouldBeEmpty();
+
+    [Fact]
+    public void No_assembly_leads_a_coverage_collector_to_the_symbols_in_the_clone()
+    {
+        ServerFiles
+            .Where(path => Path.GetFileName(path).StartsWith("bleepstore", StringComparison.OrdinalIgnoreCase))
+            .Append(typeof(BleepStoreServer).Assembly.Location)
+            .Select(ReadSymbolPath)
+            .Where(File.Exists)
+            .ShouldBeEmpty();
+
+        static string ReadSymbolPath(string path)
+        {
+            using var file = File.OpenRead(path);
+            using var reader = new PEReader(file);
+            var entry = reader.ReadDebugDirectory().First(entry => entry.Type == DebugDirectoryEntryType.CodeView);
+            return reader.ReadCodeViewDebugDirectoryData(entry).Path;
+        }
+    }
 
     [Fact]
     public void Assemblies_that_were_compiled_against_the_testing_package_find_its_types()

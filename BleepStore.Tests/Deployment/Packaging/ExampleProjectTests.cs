@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using System.Text.Json.Nodes;
 using System.Xml.Linq;
 using BleepStore.S3.Wire.Protocol;
@@ -100,6 +101,21 @@ public sealed class ExampleProjectTests(ReleaseBuild release) : IDisposable
         await RunAsync("publish", "User", "--output", "out");
 
         (await RunAsync("out/User.dll")).Trim().ShouldBe("hello");
+    }
+
+    [Theory]
+    [InlineData("BleepStore.TestServer")]
+    [InlineData("BleepStore.Aspire.Hosting")]
+    public async Task A_package_offers_no_build_files_to_an_older_framework(string name)
+    {
+        var path = Path.Join(await release.GetDirectoryAsync(), $"{name}.{BuildInformation.Version}.nupkg");
+        await using var package = await ZipFile.OpenReadAsync(path, Token);
+
+        // Any such file makes NuGet accept the package, and the compiler then reports only a missing namespace.
+        package
+            .Entries.Select(entry => entry.FullName)
+            .Where(file => file.StartsWith("build", StringComparison.Ordinal))
+            .ShouldBe([$"buildTransitive/net10.0/{name}.targets"]);
     }
 
     public void Dispose() => _home.Dispose();
