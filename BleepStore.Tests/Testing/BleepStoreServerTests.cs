@@ -123,6 +123,47 @@ public sealed class BleepStoreServerTests
     }
 
     [Fact]
+    public async Task The_settings_in_the_README_provide_an_archive_class_and_a_KMS_key()
+    {
+        using var folder = new TemporaryDirectory();
+        (string, string)[] settings =
+        [
+            ("storage.tiers.0.name", "archive"),
+            ("storage.tiers.0.classes", "GLACIER,DEEP_ARCHIVE"),
+            ("storage.tiers.0.backend", "local"),
+            ("storage.tiers.0.local.root_dir", folder.Join("archive")),
+            ("encryption.kms.keys.0.id", "alias/photos"),
+            ("encryption.kms.keys.0.material", Convert.ToBase64String(new byte[32])),
+        ];
+        await using var s3 = await BleepStoreServer.StartAsync(
+            new()
+            {
+                Buckets = ["photos"],
+                DataDirectory = folder.Join("store"),
+                Settings = settings.ToDictionary(),
+            },
+            Cancelled
+        );
+        var body = new string('a', 300_000);
+        var request = new PutObjectRequest
+        {
+            BucketName = "photos",
+            Key = "a",
+            ContentBody = body,
+            StorageClass = S3StorageClass.Glacier,
+            ServerSideEncryptionMethod = ServerSideEncryptionMethod.AWSKMS,
+            ServerSideEncryptionKeyManagementServiceKeyId = "alias/photos",
+        };
+
+        await s3.Client.PutObjectAsync(request, Cancelled);
+
+        var error = await Should.ThrowAsync<AmazonS3Exception>(() => ReadAsync(s3.Client, "photos", "a"));
+        error.ErrorCode.ShouldBe("InvalidObjectState");
+        await s3.Client.RestoreObjectAsync("photos", "a", days: 1, Cancelled);
+        (await ReadAsync(s3.Client, "photos", "a")).ShouldBe(body);
+    }
+
+    [Fact]
     public async Task Seeding_uploads_a_tree_without_using_faults_or_recording_requests()
     {
         using var directory = new TemporaryDirectory();
