@@ -16,6 +16,10 @@ internal sealed class EndpointS3Config : AmazonS3Config
         ServiceURL = endpoint.AbsoluteUri;
         AuthenticationRegion = region;
         ForcePathStyle = true;
+
+        // The SDK rejects a custom endpoint if an environment variable or the AWS profile turns on one of these.
+        UseFIPSEndpoint = false;
+        UseDualstackEndpoint = false;
         if (!string.IsNullOrEmpty(certificateSha256))
         {
             HttpClientFactory = new PinnedCertificate(certificateSha256);

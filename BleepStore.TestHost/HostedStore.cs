@@ -7,6 +7,7 @@ using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Operations;
 using BleepStore.S3.Operations.Control;
 using BleepStore.S3.Pipeline;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -31,6 +32,7 @@ internal static class HostedStore
             ConfigureServices = services =>
             {
                 RealTimeServices.Apply(services);
+                services.AddSingleton<IStartupFilter, InvariantRequests>();
                 services.AddSingleton<IRequestInterceptor>(
                     new RequestInterceptor(takeFault, onRequest, options.SeedUserAgent)
                 );

@@ -1,3 +1,5 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Amazon.S3;
@@ -14,6 +16,9 @@ public sealed class BleepStoreServer : IAsyncDisposable
 
     private static readonly TimeSpan DefaultEventTimeout = TimeSpan.FromSeconds(30);
     private static readonly DateTimeOffset LatestTime = new(2200, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+    // .NET sends even loopback requests to the proxy in HTTP_PROXY, which cannot reach the server.
+    private static readonly WebProxy NoProxy = new();
 
     private readonly CancellationTokenSource _disposal = new();
     private readonly OffsetClock _clock = new();
@@ -74,22 +79,26 @@ public sealed class BleepStoreServer : IAsyncDisposable
             throw new ArgumentException("HistoryLimit must be at least 1.", nameof(options));
         }
 
-        // The server's jobs must not inherit the test framework's synchronization context.
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        var settings = options.ToSettings();
+        var configureLogging = ServerContext.KeepCallerContext(options.ConfigureLogging);
         var server = new BleepStoreServer(options);
-        server._store = await ServerLoadContext.Start(
-            (
-                options.ToSettings(),
-                options.Https ? LoopbackCertificate.Pem : null,
-                server._clock,
-                options.ConfigureLogging,
-                SeedUserAgent
-            ),
-            server._faults.Take,
-            server._requests.Record,
-            server._events.Record,
-            cancellationToken
-        );
+        await ServerContext
+            .RunAsync(async () =>
+                server._store = await ServerLoadContext.Start(
+                    (
+                        settings,
+                        options.Https ? LoopbackCertificate.Pem : null,
+                        server._clock,
+                        configureLogging,
+                        SeedUserAgent
+                    ),
+                    server._faults.Take,
+                    server._requests.Record,
+                    server._events.Record,
+                    cancellationToken
+                )
+            )
+            .ConfigureAwait(false);
         return server;
     }
 
@@ -102,16 +111,18 @@ public sealed class BleepStoreServer : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(configure);
         var config = new EndpointS3Config(Endpoint, Region, _certificateSha256);
+        config.SetWebProxy(NoProxy);
         configure(config);
         return new EndpointS3Client(accessKey, secretKey, config);
     }
 
     /// <summary>Creates an HTTP client that trusts <see cref="Certificate"/>, for presigned and anonymous requests. The caller must dispose it.</summary>
+    [SuppressMessage("Reliability", "CA2000", Justification = "The client owns the handler.")]
     public HttpClient CreateHttpClient()
     {
         var client = _certificateSha256 is null
-            ? new HttpClient()
-            : new PinnedCertificate(_certificateSha256).CreateHttpClient(followsRedirects: true);
+            ? new HttpClient(new SocketsHttpHandler { Proxy = NoProxy })
+            : new PinnedCertificate(_certificateSha256).CreateHttpClient(followsRedirects: true, NoProxy);
         client.BaseAddress = Endpoint;
         return client;
     }
@@ -146,7 +157,8 @@ public sealed class BleepStoreServer : IAsyncDisposable
         ArgumentException.ThrowIfNullOrEmpty(folder);
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         using var client = CreateClient(AccessKey, SecretKey, config => config.ClientAppId = SeedUserAgent);
-        await new SeedFolder(Path.GetFullPath(folder), Prefix: "").UploadAsync(client, bucket, cancellationToken);
+        var seed = new SeedFolder(Path.GetFullPath(folder), Prefix: "");
+        await ServerContext.RunAsync(() => seed.UploadAsync(client, bucket, cancellationToken)).ConfigureAwait(false);
     }
 
     /// <summary>Applies a fault to the next matching requests that pass authentication. A request gets only the oldest matching fault.</summary>
@@ -193,7 +205,7 @@ public sealed class BleepStoreServer : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(predicate);
         using var stop = LinkToDisposal(cancellationToken);
-        return await _events.WaitAsync(predicate, timeout ?? DefaultEventTimeout, stop.Token);
+        return await _events.WaitAsync(predicate, timeout ?? DefaultEventTimeout, stop.Token).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -207,25 +219,33 @@ public sealed class BleepStoreServer : IAsyncDisposable
         ArgumentOutOfRangeException.ThrowIfLessThan(duration, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(duration, LatestTime - _clock.GetUtcNow());
         using var stop = LinkToDisposal(cancellationToken);
-        await _store.RunLifecycle(stop.Token);
+        await ServerContext.RunAsync(() => AdvanceInStepsAsync(duration, stop.Token)).ConfigureAwait(false);
+    }
+
+    /// <summary>Stops the server and discards any in-memory data.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (!Interlocked.Exchange(ref _isDisposed, true))
+        {
+            await ServerContext.RunAsync(StopAsync).ConfigureAwait(false);
+        }
+    }
+
+    private async Task AdvanceInStepsAsync(TimeSpan duration, CancellationToken cancellationToken)
+    {
+        await _store.RunLifecycle(cancellationToken);
 
         // One rule's action starts the period of the next, as when an expired version becomes noncurrent. A single jump would miss that.
         var step = Math.Max(TimeSpan.TicksPerDay, duration.Ticks / MaxClockSteps);
         for (var left = duration.Ticks; left > 0; left -= step)
         {
             _clock.Advance(Math.Min(step, left));
-            await _store.RunLifecycle(stop.Token);
+            await _store.RunLifecycle(cancellationToken);
         }
     }
 
-    /// <summary>Stops the server and discards any in-memory data.</summary>
-    public async ValueTask DisposeAsync()
+    private async Task StopAsync()
     {
-        if (Interlocked.Exchange(ref _isDisposed, true))
-        {
-            return;
-        }
-
         await _disposal.CancelAsync();
         if (_client.IsValueCreated)
         {

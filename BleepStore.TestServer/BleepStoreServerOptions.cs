@@ -52,10 +52,16 @@ public sealed record BleepStoreServerOptions
         {
             Set("metadata.engine", "memory", "default");
             Set("storage.backend", "memory", "default");
+
+            // Startup looks into the data directory even without using it, and the default is in the current directory.
+            if (!Settings.Keys.Any(MayUseDataDirectory))
+            {
+                Set("data", Path.Join(AppContext.BaseDirectory, "bleepstore-unused"), "default");
+            }
         }
         else
         {
-            Set("data", DataDirectory, nameof(DataDirectory));
+            Set("data", ResolvePath(DataDirectory), nameof(DataDirectory));
             Set("storage.min_free", "0", "default");
         }
 
@@ -75,6 +81,13 @@ public sealed record BleepStoreServerOptions
 
         void Set(string key, string value, string origin) => settings[key.Replace('.', ':')] = (value, origin);
     }
+
+    private static bool MayUseDataDirectory(string key) =>
+        key.Split('.', ':')[0].ToUpperInvariant() is "METADATA" or "STORAGE" or "CLUSTER";
+
+    // Other tests can change the current directory while the server runs. The server itself expands a tilde and rejects an empty path.
+    private static string ResolvePath(string path) =>
+        path is "" or "~" or ['~', '/' or '\\', ..] ? path : Path.GetFullPath(path);
 
     // Settings can list buckets too, as numbered entries or as one value, which would hide all entries.
     private void AddBuckets(Dictionary<string, (string Value, string Origin)> settings)

@@ -50,7 +50,7 @@ internal sealed class EventHistory(int limit)
 
         try
         {
-            return await found.Task.WaitAsync(timeout, cancellationToken);
+            return await found.Task.WaitAsync(timeout, cancellationToken).ConfigureAwait(false);
         }
         catch (TimeoutException e)
         {

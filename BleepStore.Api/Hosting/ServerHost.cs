@@ -219,7 +219,12 @@ internal sealed partial class ServerHost : IAsyncDisposable
     {
         // The empty builder loads no files or environment variables, so the options are the only source of configuration.
         var builder = WebApplication.CreateEmptyBuilder(
-            new WebApplicationOptions { ApplicationName = "bleepstore", EnvironmentName = Environments.Production }
+            new WebApplicationOptions
+            {
+                ApplicationName = "bleepstore",
+                EnvironmentName = Environments.Production,
+                ContentRootPath = AppContext.BaseDirectory,
+            }
         );
         builder.Configuration.AddInMemoryCollection(
             environment
