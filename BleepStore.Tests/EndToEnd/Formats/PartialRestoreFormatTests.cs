@@ -41,7 +41,9 @@ public sealed class PartialRestoreFormatTests : IDisposable
         await server.RunJobAsync("lifecycle_processing");
 
         (await client.SendAsync("GET", "/plain/expired", [], Token)).Expect(HttpStatusCode.NotFound);
-        (await PartialRestore.IsMarkedAsync(server.Services.GetRequiredService<IMetadataStore>(), Token)).ShouldBeTrue();
+        (
+            await PartialRestore.IsMarkedAsync(server.Services.GetRequiredService<IMetadataStore>(), Token)
+        ).ShouldBeTrue();
         ReadFiles("tier").ShouldBe(tier);
     }
 
@@ -60,6 +62,7 @@ public sealed class PartialRestoreFormatTests : IDisposable
         [
             .. Directory
                 .GetFiles(_fixture.Join(folder), "*", SearchOption.AllDirectories)
+                .Where(path => Path.GetFileName(path) != "store.lock")
                 .Order(StringComparer.Ordinal)
                 .Select(path =>
                     (Path.GetFullPath(path), Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(path))))
