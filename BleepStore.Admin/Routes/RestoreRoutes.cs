@@ -3,6 +3,7 @@ using System.Text.Json.Serialization;
 using BleepStore.Configuration.Values;
 using BleepStore.Maintenance.Settings;
 using BleepStore.Provisioning.Startup;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Transfer.Backups.Buckets;
 using BleepStore.Transfer.Backups.Targets;
@@ -31,6 +32,10 @@ internal sealed record RestoreRequest : BackupTargetRequest
     /// <summary>The maximum number of bytes per second, such as <c>50MiB</c>. Sent only if set.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public string? Rate { get; init; }
+
+    /// <summary>The snapshot's root key as 64 hex digits. Sent only if set, and only over TLS or loopback.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public string? RootKey { get; init; }
 }
 
 /// <summary><c>/admin/restore</c>: POST starts a bucket restore, GET returns its status, and DELETE cancels it.</summary>
@@ -87,6 +92,7 @@ internal sealed class RestoreRoutes(BucketRestoreJobs jobs, BackupOptions option
 
         try
         {
+            var rootKey = body.RootKey is { } hex ? RootKey.Parse(hex, "root_key") : null;
             var target = BackupTargets.Open(body.RequireTarget(), () =>
                 body.ResolveAccess(options.UseManagedIdentity, environment.Variables)
             );
@@ -99,14 +105,17 @@ internal sealed class RestoreRoutes(BucketRestoreJobs jobs, BackupOptions option
                 body.Overwrite,
                 body.DryRun,
                 body.Partial
-            );
+            )
+            {
+                RootKey = rootKey,
+            };
             return await jobs.TryStartAsync(target, settings)
                 ? AdminResponse.Accepted(View())
                 : AdminResponse.Conflict(
                     "A restore is running. Use GET /admin/restore for its status, or DELETE to cancel it."
                 );
         }
-        catch (BackupTargetException e)
+        catch (Exception e) when (e is BackupTargetException or RootKeyException)
         {
             return AdminResponse.BadRequest(e.Message);
         }

@@ -56,7 +56,7 @@ internal sealed class StorageRoutes(
         "Make a moved or restored store replace its original."
     )
     {
-        Query = [DryRun],
+        Query = [DryRun, Flag("adopt_backups", "Adopt the earlier backups even after a partial restore.")],
     };
 
     public static readonly AdminRoute<OwnershipView> ResumeExpiration = new(
@@ -152,12 +152,13 @@ internal sealed class StorageRoutes(
     private async ValueTask<AdminResponse> ClaimAllAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var isDryRun = ParseFlag(request, "dry_run");
+        var adoptsPartial = ParseFlag(request, "adopt_backups");
 
         // An unmounted disk must not receive a token.
         await storage.CheckHealthAsync(cancellationToken);
         try
         {
-            return AdminResponse.Ok(await claim.RunAsync(isDryRun, cancellationToken));
+            return AdminResponse.Ok(await claim.RunAsync(isDryRun, adoptsPartial, cancellationToken));
         }
         catch (ClaimException e)
         {

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using BleepStore.Cli.Checks;
@@ -112,6 +113,12 @@ internal static class BackupCommand
         {
             if (await repository.FindManifestAsync(name, cancellationToken) is not { } snapshot)
             {
+                // A prune may have removed it since the listing.
+                if (!(await repository.ListSnapshotsAsync(cancellationToken)).Contains(name))
+                {
+                    continue;
+                }
+
                 await errors.WriteLineAsync(SnapshotCheck.CorruptFile(BackupLayout.ManifestOf(name), name).ToString());
                 exitCode = ExitCodes.DamageFound;
                 continue;
@@ -119,6 +126,10 @@ internal static class BackupCommand
 
             var damaged = snapshot.Damaged > 0 ? $", {snapshot.Damaged} damaged" : "";
             var rootKey = snapshot.RootKey is null ? "" : ", with root key";
+            var takenAt =
+                BackupLayout.TimeOf(name) > snapshot.TakenAt.AddMinutes(1)
+                    ? string.Create(CultureInfo.InvariantCulture, $", taken at {snapshot.TakenAt.UtcDateTime:s}Z")
+                    : "";
             var timeline = snapshot.Source is { Timeline: not Timelines.First } source
                 ? LogText.Escape($", timeline {source.Timeline} ({source.Host}: {source.Location})", 512)
                 : "";
@@ -131,6 +142,7 @@ internal static class BackupCommand
                     : $"{name}  {snapshot.Objects} objects in {snapshot.Buckets} buckets, {ByteSizes.Describe(snapshot.Bytes)}"
                         + damaged
                         + rootKey
+                        + takenAt
                         + timeline
             );
         }

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using BleepStore.Configuration;
 using BleepStore.Provisioning.RootKeys;
-using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Transfer.Backups;
 
 namespace BleepStore.Cli.Backups;
@@ -10,11 +9,7 @@ namespace BleepStore.Cli.Backups;
 internal sealed class BackupCommands(CommandBuilder cli)
 {
     private readonly TargetOptions _shared = new(cli);
-    private readonly Option<string?> _rootKey = new("--root-key")
-    {
-        Description = "Saved root key to test; fails unless it opens the latest snapshot",
-        HelpName = "FILE",
-    };
+    private readonly RootKeyOption _rootKey = new("Saved root key to test; fails unless it opens the latest snapshot");
     private readonly Option<bool> _repair = new("--repair")
     {
         Description = "Fail if the damage cannot be recorded in the target for the next backup to repair",
@@ -59,7 +54,7 @@ internal sealed class BackupCommands(CommandBuilder cli)
             _shared.CreateCommand(
                 "verify",
                 "Read every snapshot and report what cannot be restored.",
-                [_repair, _rootKey, .. _shared.S3, _shared.Json, _shared.Config],
+                [_repair, _rootKey.Option, .. _shared.S3, _shared.Json, _shared.Config],
                 (arguments, parsed, token) =>
                     BackupCommand.VerifyAsync(
                         arguments,
@@ -92,17 +87,7 @@ internal sealed class BackupCommands(CommandBuilder cli)
 
     private SavedKeyCheck CreateKeyCheck(BackupArguments arguments, ParseResult parsed)
     {
-        try
-        {
-            var saved = parsed.GetValue(_rootKey) is { } file
-                ? RootKeyFile.Read(file) ?? throw new RootKeyException("The file does not exist.")
-                : null;
-            return new SavedKeyCheck(saved, Locate);
-        }
-        catch (Exception e) when (e is RootKeyException or ArgumentException)
-        {
-            throw new ConfigurationException($"{_rootKey.Name}: {e.Message}");
-        }
+        return new SavedKeyCheck(_rootKey.Read(parsed), Locate);
 
         string? Locate(string id)
         {

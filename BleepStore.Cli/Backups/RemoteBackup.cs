@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Checks;
 using BleepStore.Cli.Connection;
+using BleepStore.Configuration;
 using BleepStore.Configuration.Values;
 using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Wire.Protocol;
@@ -63,6 +64,11 @@ internal sealed class RemoteBackup(ServerTarget target, BackupArguments argument
     public async Task<int> RestoreAsync(RestoreRequest request, TextWriter output, CancellationToken stop)
     {
         using var client = await target.ConnectAsync(TextWriter.Null, stop);
+        if (request.RootKey is not null)
+        {
+            RequirePrivate(client.Server);
+        }
+
         var start = RestoreRoutes.StartRestore.Call((RestoreRequest)await CompleteAsync(request, client.Server, stop));
         var job = new RemoteJob<RestoreRoutes.RestoreView>(
             "restore",
@@ -85,6 +91,21 @@ internal sealed class RemoteBackup(ServerTarget target, BackupArguments argument
         report.ShowSummary(run);
         return BackupCommand.ExitCodeOf(run);
     }
+
+    /// <summary>Checks that a root key may be sent to a server.</summary>
+    /// <exception cref="ConfigurationException">It would cross the network unencrypted.</exception>
+    public static void RequirePrivate(Uri server)
+    {
+        if (!IsPrivate(server))
+        {
+            throw new ConfigurationException(
+                $"--root-key sends the key to the server, but {server} uses neither TLS nor loopback. "
+                    + "Run the command on the server's host with a loopback URL, or pass an https URL to --url."
+            );
+        }
+    }
+
+    private static bool IsPrivate(Uri server) => server.Scheme == Uri.UriSchemeHttps || server.IsLoopback;
 
     private static string[] Describe(BucketRestoreResult result, bool overwrite) =>
         [
@@ -129,11 +150,7 @@ internal sealed class RemoteBackup(ServerTarget target, BackupArguments argument
 
         // Send the backup target's S3 credentials to the server only over TLS or loopback. If none are sent, the server uses its own. Never
         // send the credentials of a managed identity: they expire, and the server can renew only credentials that it obtained itself.
-        if (
-            access.Credentials is null
-            || target.Options.Backup.UseManagedIdentity
-            || !(server.Scheme == Uri.UriSchemeHttps || server.IsLoopback)
-        )
+        if (access.Credentials is null || target.Options.Backup.UseManagedIdentity || !IsPrivate(server))
         {
             return request;
         }

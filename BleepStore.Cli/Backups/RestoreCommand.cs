@@ -4,11 +4,11 @@ using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
 using BleepStore.Configuration.Values;
 using BleepStore.Maintenance.Integrity;
-using BleepStore.Maintenance.Ownership;
 using BleepStore.Provisioning.RootKeys;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Provisioning.Store;
 using BleepStore.Provisioning.Store.Restore;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
@@ -16,19 +16,19 @@ using BleepStore.Storage.Tiers;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Backups.Salvage;
 using BleepStore.Transfer.Backups.Targets;
-using BleepStore.Transfer.Moves;
 
 namespace BleepStore.Cli.Backups;
 
 /// <summary>Which snapshot to restore, and which losses the operator accepts.</summary>
-internal sealed record RestoreChoices(string? Snapshot, bool AllowsPartial, bool AllowsLostKey);
+/// <param name="SavedKey">The key from <c>--root-key</c>, if any.</param>
+internal sealed record RestoreChoices(string? Snapshot, bool AllowsPartial, bool AllowsLostKey, RootKey? SavedKey);
 
 /// <summary>Restores an entire backup snapshot into the configured metadata and storage locations, which must be empty.</summary>
 internal static class RestoreCommand
 {
     private const string PartialNotice =
-        "This restore is partial. The store adopts no snapshot and takes over no tier of the original, even after a claim. "
-        + "Keep both, and back up to a new target. See docs/operate/restore.md#after-a-partial-restore.";
+        "This restore is partial. You may still find the missing key or file, so the store leaves the original's snapshots and tiered data alone, "
+        + "even after 'bleepstore storage claim --all'. Keep both, and back up to a new target. See docs/operate/restore.md#after-a-partial-restore.";
 
     public static async Task<int> RunAsync(
         BackupArguments arguments,
@@ -42,7 +42,10 @@ internal static class RestoreCommand
         using var signals = new StopSignals(cancellationToken);
         var options = ConfigurationLoader.Load(arguments.File, environment, arguments.Flags);
         await FileOwners.RequireForCommandAsync(options, signals.Stop);
+        await SurvivingDisks.RejectAsync(options, signals.Stop);
         await using var target = arguments.OpenTarget(errors);
+        await using var hold = new ReaderHold(target, arguments.Time);
+        await hold.AcquireAsync(signals.Stop);
         await using var spool = target is S3Target ? new MetadataSpool(target) : null;
         var repository = new BackupRepository(spool ?? target);
         var findings = new List<Finding>();
@@ -51,7 +54,8 @@ internal static class RestoreCommand
         await WarnOfMissingPoolAsync(survey, options, errors);
         var key = await RestoreRootKey.FindAsync(
             repository,
-            survey.Keys,
+            survey,
+            choices.SavedKey,
             choices.AllowsLostKey,
             options,
             environment,
@@ -61,22 +65,14 @@ internal static class RestoreCommand
         if (survey.Missing.Count > 0 || key is { IsReplacement: true })
         {
             key ??= RestoreRootKey.OpenOrGenerate(options, environment);
-            salvage = CreateSalvage(survey, key, options, arguments.Time);
-            if (
-                (key.IsReplacement || survey.MayLackIdentities)
-                && options.Auth.SecretKey == CredentialOptions.DefaultSecretKey
-            )
-            {
-                Warn(
-                    "The root secret may be lost, and the well-known default would replace it. Set auth.secret_key before you start the server."
-                );
-            }
+            salvage = CreateSalvage(survey, key, options, arguments.Time, Warn);
         }
 
         var report = new CheckReport(output, errors, arguments.IsJson);
         report.ShowSnapshot(manifest.Name, target.Name);
         var host = new HostEnvironmentValues { Variables = environment };
-        var isRestored = false;
+        string? notice = null;
+        string[] filledTiers = [];
         var exitCode = 0;
         await using (
             var opened = await RestoreTarget.OpenAsync(
@@ -97,10 +93,10 @@ internal static class RestoreCommand
             );
         }
 
-        if (isRestored)
+        if (notice is not null)
         {
             await OfflineSnapshot.TakeAsync(options, host, errors, signals.Stop);
-            await errors.WriteLineAsync(HoldNotice.ForCommand(CopyCause.Restored));
+            await errors.WriteLineAsync(notice);
             if (exitCode == ExitCodes.DamageFound)
             {
                 await errors.WriteLineAsync(PartialNotice);
@@ -136,6 +132,7 @@ internal static class RestoreCommand
                     Kept = kept,
                 };
                 await restore.RunAsync(manifest, run, token);
+                filledTiers = [.. tiers.Tiers.All.Select(tier => tier.Name)];
             }
 
             if (key is { IsNew: true })
@@ -143,9 +140,9 @@ internal static class RestoreCommand
                 RootKeyFile.Restore(options.RootKeyPath, key.Key);
             }
 
-            await RestoreEffects.ReviewAsync(metadata, options.Lifecycle, arguments.Time, errors, token);
+            var held = await RestoreEffects.ReviewAsync(metadata, options, filledTiers, arguments.Time, errors, token);
             await destination.FinishAsync();
-            isRestored = true;
+            notice = held;
             await ShowClusterStepsAsync(options, hasNewKey: key is { IsNew: true }, errors);
         }
     }
@@ -202,6 +199,7 @@ internal static class RestoreCommand
         if (selector is null)
         {
             await TimelineClaims.RequireUndisputedAsync(repository, cancellationToken);
+            await UnclaimedCopies.RequireCurrentAsync(repository, cancellationToken);
         }
 
         var manifests = new ManifestSalvage(repository, choices.AllowsPartial);
@@ -228,11 +226,19 @@ internal static class RestoreCommand
         SnapshotSurvey survey,
         RestoreRootKey key,
         BleepStoreOptions options,
-        TimeProvider time
+        TimeProvider time,
+        Action<string> warn
     )
     {
         SalvageRequirements.Check(survey, options);
         var auth = options.Auth;
+        if ((key.IsReplacement || survey.MayLackIdentities) && auth.SecretKey == CredentialOptions.DefaultSecretKey)
+        {
+            warn(
+                "The root secret may be lost, and the well-known default would replace it. Set auth.secret_key before you start the server."
+            );
+        }
+
         var settings = new SalvageSettings(key.Key, auth.AccessKey, auth.SecretKey, options.Server.Region)
         {
             IsKeyless = key.IsReplacement,

@@ -1,32 +1,51 @@
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Lifecycle;
+using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Listing;
-using BleepStore.S3.Rules.Expiration;
 using BleepStore.S3.Wire.Protocol;
+using BleepStore.Transfer.Moves;
 
 namespace BleepStore.Cli.Backups;
 
 /// <summary>Deals with what the age of a snapshot means for the restored store: objects are due to expire, and revoked keys work again.</summary>
 internal static class RestoreEffects
 {
-    /// <summary>Begins the <see cref="ExpirationHold"/>, and prints the warnings. Call it before a server can open the store.</summary>
-    public static async Task ReviewAsync(
+    /// <summary>
+    /// Begins the <see cref="ExpirationHold"/>, prints the warnings, and returns the <see cref="HoldNotice"/>. Call it before a server can
+    /// open the store.
+    /// </summary>
+    /// <param name="filledTiers">The tiers that the restore has written to, which therefore belong to this store.</param>
+    public static async Task<string> ReviewAsync(
         IMetadataStore metadata,
-        LifecycleSettings lifecycle,
+        BleepStoreOptions options,
+        string[] filledTiers,
         TimeProvider time,
         TextWriter errors,
         CancellationToken cancellationToken
     )
     {
         await ListKeysAsync(metadata, time.GetUtcNow(), errors, cancellationToken);
-        if (await new ExpirationHold(metadata, lifecycle, time).BeginAsync(cancellationToken) is { } bucket)
+        var bucket = await new ExpirationHold(metadata, options.Lifecycle, time).BeginAsync(cancellationToken);
+        if (bucket is not null)
         {
             await errors.WriteLineAsync(
                 $"bleepstore: warning: Restored objects are already due to expire, for example in bucket {LogText.Escape(bucket)}. "
-                    + "The store holds back lifecycle expiration until you claim it or run 'bleepstore storage resume-expiration'. "
+                    + "The store will not delete them until you claim it or run 'bleepstore storage resume-expiration'. "
                     + "To keep the objects, change the lifecycle rules first."
             );
         }
+
+        // A claim does not end the wait for the original's tiers after a partial restore, whose own notice explains that.
+        var isPartial = await PartialRestore.IsMarkedAsync(metadata, cancellationToken);
+        string[] tiers = isPartial ? [] : [.. options.Tiers.Select(tier => tier.Definition.Name).Except(filledTiers)];
+        return await HoldNotice.ForRestoreAsync(
+            CopyCause.Restored,
+            metadata,
+            tiers,
+            bucket is not null,
+            cancellationToken
+        );
     }
 
     private static async Task ListKeysAsync(

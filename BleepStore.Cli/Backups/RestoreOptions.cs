@@ -38,6 +38,9 @@ internal sealed class RestoreOptions(CommandBuilder cli, TargetOptions shared)
     {
         Description = "If metadata files of the snapshot are damaged, restore the rest and list what is missing",
     };
+    private readonly RootKeyOption _rootKey = new(
+        "Saved root key of the snapshot. A full restore installs it, and a bucket restore only decrypts with it"
+    );
     private readonly Option<bool> _withoutRootKey = new("--without-root-key")
     {
         Description = "If the root key is lost, restore everything that it does not encrypt and list the rest",
@@ -56,6 +59,7 @@ internal sealed class RestoreOptions(CommandBuilder cli, TargetOptions shared)
             [
                 _snapshot,
                 _partial,
+                _rootKey.Option,
                 _withoutRootKey,
                 _bucket,
                 _prefix,
@@ -112,7 +116,8 @@ internal sealed class RestoreOptions(CommandBuilder cli, TargetOptions shared)
                     new RestoreChoices(
                         parsed.GetValue(_snapshot),
                         parsed.GetValue(_partial),
-                        parsed.GetValue(_withoutRootKey)
+                        parsed.GetValue(_withoutRootKey),
+                        _rootKey.Read(parsed)
                     ),
                     cli.Environment,
                     cli.Output,
@@ -139,6 +144,7 @@ internal sealed class RestoreOptions(CommandBuilder cli, TargetOptions shared)
             Overwrite = parsed.GetValue(_overwrite),
             DryRun = parsed.GetValue(shared.DryRun),
             Partial = parsed.GetValue(_partial),
+            RootKey = _rootKey.Read(parsed)?.ToHex(),
             Rate = rate > 0 ? rate.ToString(CultureInfo.InvariantCulture) : null,
         };
         using var signals = new StopSignals(cancellationToken);

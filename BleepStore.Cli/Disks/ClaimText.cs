@@ -1,5 +1,6 @@
 using BleepStore.Cli.Printing;
 using BleepStore.Common;
+using BleepStore.Configuration.Values;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Moves;
 
@@ -37,7 +38,12 @@ internal static class ClaimText
             yield return $"{resumed} lifecycle expiration. Its next pass deletes the restored objects that are due.";
         }
 
-        if (report.Backups is { } backups)
+        foreach (var line in DescribePartial(report))
+        {
+            yield return line;
+        }
+
+        if (report.Backups is { } backups && !(report.LeavesBackups && backups is { Adopted: [], Error: null }))
         {
             var verb = backups.WasAdopted ? "An earlier claim adopted" : Choose(report, "Adopted", "Would adopt");
             yield return Describe(backups, verb);
@@ -58,6 +64,32 @@ internal static class ClaimText
         {
             yield return "A replica can hold the only copies of writes made after this store was backed up or copied. Run 'bleepstore status' next. "
                 + "It warns until each replica is confirmed, and fails if the verification finds differences.";
+        }
+    }
+
+    private static IEnumerable<string> DescribePartial(ClaimReport report)
+    {
+        if (report.LeavesBackups)
+        {
+            yield return "The original keeps its backups, because the restore was partial. "
+                + "To list what giving them up would remove, run 'bleepstore storage claim --all --adopt-backups --dry-run'.";
+        }
+
+        if (report.PartialAdoption is not { } adoption)
+        {
+            yield break;
+        }
+
+        yield return $"Retention {Choose(report, "can now", "could then")} remove the following from {adoption.Target}, "
+            + "including the data that the partial restore left out. It keeps the files that a remaining snapshot needs.";
+        foreach (var snapshot in adoption.Snapshots)
+        {
+            yield return $"  snapshot {snapshot}";
+        }
+
+        foreach (var (name, files, bytes) in adoption.Folders)
+        {
+            yield return $"  {name}/  {Plural.Count(files, "file")}, {ByteSizes.Describe(bytes)}";
         }
     }
 

@@ -128,7 +128,23 @@ internal sealed class RestoreMetadataCommand(CommandBuilder cli)
         );
         if (isNewHome)
         {
-            await cli.Errors.WriteLineAsync(HoldNotice.ForCommand(CopyCause.Rebuilt));
+            await using var metadata = await MetadataStoreFactory.OpenAsync(
+                options.Metadata,
+                environment,
+                isReadOnly: true,
+                cancellationToken
+            );
+
+            // A rebuilt store keeps its tiers.
+            await cli.Errors.WriteLineAsync(
+                await HoldNotice.ForRestoreAsync(
+                    CopyCause.Rebuilt,
+                    metadata,
+                    tiers: [],
+                    holdsExpiration: false,
+                    cancellationToken
+                )
+            );
         }
 
         return exitCode;

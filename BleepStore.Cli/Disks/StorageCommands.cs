@@ -24,6 +24,12 @@ internal sealed class StorageCommands(CommandBuilder cli)
     {
         Description = "With --all, run every check but change nothing",
     };
+    private readonly Option<bool> _adoptBackups = new("--adopt-backups")
+    {
+        Description =
+            "With --all, let retention remove the original's backups even after a partial restore. "
+            + "Lists their snapshots and files; add --dry-run to see them first",
+    };
     private readonly Option<bool> _offline = new("--offline")
     {
         Description = "Open the store directly; the server must be stopped",
@@ -63,7 +69,7 @@ internal sealed class StorageCommands(CommandBuilder cli)
                 cli.CreateConnected(
                     "claim",
                     "Make this server's metadata database the owner of its storage. After a move or a restore, use --all.",
-                    [_all, _claimDryRun, _offline, _force, _tier],
+                    [_all, _claimDryRun, _adoptBackups, _offline, _force, _tier],
                     cli.AdminUrl,
                     ClaimAsync
                 ),
@@ -143,6 +149,11 @@ internal sealed class StorageCommands(CommandBuilder cli)
             throw new ConfigurationException("--dry-run requires --all.");
         }
 
+        if (parsed.GetValue(_adoptBackups))
+        {
+            throw new ConfigurationException("--adopt-backups requires --all.");
+        }
+
         var url = parsed.GetValue(cli.AdminUrl);
         var hasTier = parsed.GetValue(_tier) is not null;
         if (parsed.GetValue(_offline) ? url is not null || hasTier : parsed.GetValue(_force) && !hasTier)
@@ -194,7 +205,10 @@ internal sealed class StorageCommands(CommandBuilder cli)
 
         using var client = await target.ConnectAsync(cli.Errors, cancellationToken);
         client.DisableTimeout();
-        var call = StorageRoutes.ClaimStore.Call().With("dry_run", parsed.GetValue(_claimDryRun));
+        var call = StorageRoutes
+            .ClaimStore.Call()
+            .With("dry_run", parsed.GetValue(_claimDryRun))
+            .With("adopt_backups", parsed.GetValue(_adoptBackups) ? "true" : null);
         var claim = client.CallAsync(call, cancellationToken);
         if (await Task.WhenAny(claim, Task.Delay(QuietWait, cancellationToken)) != claim)
         {

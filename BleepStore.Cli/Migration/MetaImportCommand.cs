@@ -4,7 +4,6 @@ using System.Text.Json.Nodes;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
-using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Memory;
 using BleepStore.Metadata.Records;
@@ -93,7 +92,7 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
 
             if (!parsed.GetValue(_dryRun) && export.StoreId is not null)
             {
-                await cli.Errors.WriteLineAsync(HoldNotice.ForCommand(CopyCause.Imported));
+                await cli.Errors.WriteLineAsync(HoldNotice.ForImport());
             }
 
             return exitCode;

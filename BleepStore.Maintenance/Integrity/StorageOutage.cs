@@ -1,7 +1,9 @@
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
 using BleepStore.Storage.Pool.Repair;
+using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Maintenance.Integrity;
 
@@ -39,21 +41,53 @@ internal static class StorageOutage
     )
     {
         var layout = pool.Context.Layout;
+        return await VerifyAsync(layout, blob, layout.MayBeReadable, cancellationToken) is var (states, needed)
+            && !states.Contains(null)
+            && states.Count(state => state == ShardState.Intact) < needed;
+    }
+
+    /// <summary>
+    /// Returns true if a blob needs the shards of replaced, failed or unknown disks, even once all other disks are online. A failed disk
+    /// may yet return, so this justifies writing the blob again, but not calling it lost.
+    /// </summary>
+    public static async ValueTask<bool> NeedsFailedDisksAsync(
+        PoolObjectStorage pool,
+        StoredBlob blob,
+        CancellationToken cancellationToken
+    )
+    {
+        var layout = pool.Context.Layout;
+        return await VerifyAsync(layout, blob, IsExpected, cancellationToken) is var (states, needed)
+            && states.Count(state => state is null or ShardState.Intact) < needed;
+
+        bool IsExpected(DiskId id) =>
+            layout.IsOnline(id)
+            || layout.FindEntry(id) is { IsGone: false, State: DiskState.Active or DiskState.Draining };
+    }
+
+    /// <summary>Verifies the shards on the disks that count. An unreachable one has no state. Returns null if all of the blob's disks count.</summary>
+    private static async ValueTask<(List<ShardState?> States, int Needed)?> VerifyAsync(
+        PoolLayout layout,
+        StoredBlob blob,
+        Func<DiskId, bool> counts,
+        CancellationToken cancellationToken
+    )
+    {
         var placement = layout.PlacementOf(blob);
-        if (placement.Slots.All(slot => slot.IsMissing || layout.MayBeReadable(slot.Disk)))
+        if (placement.Slots.All(slot => slot.IsMissing || counts(slot.Disk)))
         {
-            return false;
+            return null;
         }
 
         var states = new List<ShardState?>();
         foreach (var (disk, shard) in placement.ListShards(blob.Id, blob.Length))
         {
-            if (layout.MayBeReadable(disk))
+            if (counts(disk))
             {
                 states.Add(await BlobRepairer.TryVerifyAsync(layout.Find(disk), shard, cancellationToken));
             }
         }
 
-        return !states.Contains(null) && states.Count(state => state == ShardState.Intact) < placement.DataShards;
+        return (states, placement.DataShards);
     }
 }

@@ -10,4 +10,19 @@ internal static class PartialRestore
 
     public static async ValueTask<bool> IsMarkedAsync(IMetadataStore metadata, CancellationToken cancellationToken) =>
         await metadata.FindPropertyAsync(Property, cancellationToken) is not null;
+
+    /// <summary>Returns the snapshot's name, or null if the restore was complete or an operator has let the store adopt that snapshot.</summary>
+    public static async ValueTask<string?> FindProtectedAsync(
+        IMetadataStore metadata,
+        CancellationToken cancellationToken
+    )
+    {
+        if (await metadata.FindPropertyAsync(Property, cancellationToken) is not { } snapshot)
+        {
+            return null;
+        }
+
+        var adopted = (await CopyOrigin.FindAsync(metadata, cancellationToken))?.Snapshots ?? [];
+        return adopted.Contains(snapshot, StringComparer.Ordinal) ? null : snapshot;
+    }
 }

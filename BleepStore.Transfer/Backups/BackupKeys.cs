@@ -86,6 +86,7 @@ internal sealed record BackupKeys(SnapshotManifest Manifest, ProtectedKeys Prote
     {
         foreach (var name in await repository.ListSnapshotsAsync(cancellationToken))
         {
+            repository.Reading = [name];
             yield return await ReadAsync(
                 repository,
                 await repository.ReadManifestAsync(name, cancellationToken),

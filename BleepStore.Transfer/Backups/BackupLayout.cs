@@ -15,6 +15,7 @@ namespace BleepStore.Transfer.Backups;
 /// snapshots/{run}.blobs          format 1 only; ignored, and deleted with its snapshot
 /// snapshots/{run}.pending        exists while the two manifests are written or deleted
 /// snapshots/{run}.corrupt        <see cref="SnapshotMarks"/>
+/// snapshots/{lock name}.reader   <see cref="ReaderHold"/>; not a backup file
 /// metadata/{run}/{number}        <see cref="MetadataChunk"/>
 /// packs/{run}/{number}           <see cref="BackupPack"/>
 /// packs/{run}/{number}.corrupt   marks a pack whose data failed verification
@@ -22,6 +23,7 @@ namespace BleepStore.Transfer.Backups;
 /// usage/{run}                    <see cref="PackUsage"/>
 /// catalog/{id}                   <see cref="CatalogCache"/>
 /// timelines/{run}.json           <see cref="TimelineLink"/>
+/// origins/{timeline}.json        <see cref="UnclaimedCopies"/>
 /// locks/{time}.{host}.{pid}.{id} <see cref="BackupLock"/>
 /// </code>
 /// </remarks>
@@ -32,15 +34,18 @@ internal static partial class BackupLayout
     public const string Metadata = "metadata";
     public const string Packs = "packs";
     public const string Links = "timelines";
+    public const string Origins = "origins";
     public const string Locks = "locks";
     public const string Usage = "usage";
     public const string Catalog = "catalog";
     public const string PendingSuffix = ".pending";
     public const string CorruptSuffix = ".corrupt";
+    public const string HoldSuffix = ".reader";
 
     private const string Copies = "copies/";
     private const string RunFormat = "yyyy-MM-dd't'HH-mm-ss-fff'z'";
     private const string RunPattern = "[0-9]{4}-[0-9]{2}-[0-9]{2}t[0-9]{2}-[0-9]{2}-[0-9]{2}-[0-9]{3}z";
+    private const string LeasePattern = RunPattern + @"\.[0-9a-f]{16}\.[0-9]{1,9}\.[0-9a-f]{16}";
 
     [GeneratedRegex(
         @"^(snapshots/"
@@ -55,6 +60,9 @@ internal static partial class BackupLayout
             + "|timelines/"
             + RunPattern
             + @"\.json"
+            + "|origins/(main|"
+            + RunPattern
+            + @")\.json"
             + "|(copies/)?metadata/"
             + RunPattern
             + "/[0-9a-f]{8}"
@@ -62,14 +70,23 @@ internal static partial class BackupLayout
             + RunPattern
             + @"/([0-9a-f]{8}|[0-9a-f]{32})(\.corrupt)?"
             + "|locks/"
-            + RunPattern
-            + @"\.[0-9a-f]{16}\.[0-9]{1,9}\.[0-9a-f]{16})\z",
+            + LeasePattern
+            + @")\z",
         RegexOptions.ExplicitCapture,
         matchTimeoutMilliseconds: Timeout.Infinite
     )]
     private static partial Regex BackupFileName { get; }
 
+    [GeneratedRegex(
+        "^snapshots/" + LeasePattern + @"\.reader\z",
+        RegexOptions.ExplicitCapture,
+        matchTimeoutMilliseconds: Timeout.Infinite
+    )]
+    private static partial Regex HoldFileName { get; }
+
     public static bool IsBackupFile(string name) => BackupFileName.IsMatch(name);
+
+    public static bool IsHold(string name) => HoldFileName.IsMatch(name);
 
     public static string ManifestOf(string run) => $"{Snapshots}/{run}.json";
 

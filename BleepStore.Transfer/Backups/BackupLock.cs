@@ -1,6 +1,3 @@
-using System.Collections.Concurrent;
-using System.Diagnostics;
-using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using BleepStore.Common;
@@ -19,23 +16,8 @@ namespace BleepStore.Transfer.Backups;
 internal sealed class BackupLock(BackupRepository repository, TimeProvider time, JobRunner? jobs = null)
     : IAsyncDisposable
 {
-    private static readonly TimeSpan RenewInterval = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(10);
-    private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(5);
-    private static readonly string Host = Convert.ToHexStringLower(
-        SHA256.HashData(Encoding.UTF8.GetBytes(Environment.MachineName)),
-        0,
-        8
-    );
-
-    // The lock files that this process holds. Finding this process's ID in a file name is not enough: the file may remain from a failed
-    // unlock, or from before a container restart that reused the process ID.
-    private static readonly ConcurrentDictionary<string, bool> HeldByThisProcess = [];
-
     private readonly CancellationTokenSource _released = new();
-    private readonly string _file =
-        $"{BackupLayout.Locks}/{BackupLayout.NewRun(time.GetUtcNow())}.{Host}.{Environment.ProcessId}."
-        + RandomNumberGenerator.GetHexString(16, lowercase: true);
+    private readonly string _file = LeaseFiles.NewFileIn(BackupLayout.Locks, time.GetUtcNow());
 
     private Task _renewal = Task.CompletedTask;
     private volatile string? _renewalError;
@@ -44,7 +26,7 @@ internal sealed class BackupLock(BackupRepository repository, TimeProvider time,
     /// <exception cref="BackupTargetException">Another backup or prune holds the lock.</exception>
     public async Task AcquireAsync(CancellationToken cancellationToken)
     {
-        HeldByThisProcess[_file] = true;
+        LeaseFiles.HeldByThisProcess[_file] = true;
         string? holder;
         while ((holder = await FindHolderAsync(cancellationToken)) is null)
         {
@@ -52,10 +34,10 @@ internal sealed class BackupLock(BackupRepository repository, TimeProvider time,
             if (await FindHolderAsync(cancellationToken) is null)
             {
                 repository.Target.GuardChanges(EnsureHeldAsync);
-                var renewal = Job.Every("backup_lock_renewal", RenewInterval, RenewAsync) with
+                var renewal = Job.Every("backup_lock_renewal", LeaseFiles.RenewInterval, RenewAsync) with
                 {
-                    InitialDelay = RenewInterval,
-                    StallLimit = Lifetime,
+                    InitialDelay = LeaseFiles.RenewInterval,
+                    StallLimit = LeaseFiles.Lifetime,
                 };
                 _renewal = (jobs ?? new JobRunner(time)).RunAsync(renewal, _released.Token);
                 return;
@@ -68,11 +50,11 @@ internal sealed class BackupLock(BackupRepository repository, TimeProvider time,
 
         throw new BackupTargetException(
             $"Another backup or prune is running on {repository.Target.Name} ({holder}). Try again when it has finished. "
-                + $"If it crashed on another host, its lock expires within {Lifetime.TotalMinutes} minutes."
+                + $"If it crashed on another host, its lock expires within {LeaseFiles.Lifetime.TotalMinutes} minutes."
         );
     }
 
-    /// <summary>Checks that the lock is still held. Call before writing a snapshot's manifest or deleting a file.</summary>
+    /// <summary>Checks that the lock is still held. Call before writing a snapshot's manifest.</summary>
     /// <exception cref="BackupTargetException">The lock was removed.</exception>
     public async Task EnsureHeldAsync(CancellationToken cancellationToken)
     {
@@ -85,16 +67,24 @@ internal sealed class BackupLock(BackupRepository repository, TimeProvider time,
         }
     }
 
+    /// <summary>Checks that the lock is still held, and that no reader needs the target's files. Call before pruning a file.</summary>
+    /// <exception cref="BackupTargetException">The lock was removed, or there is a <see cref="ReaderHold"/>.</exception>
+    public async Task EnsureExclusiveAsync(CancellationToken cancellationToken)
+    {
+        await EnsureHeldAsync(cancellationToken);
+        await ReaderHold.RequireNoneAsync(repository.Target, time, cancellationToken);
+    }
+
     public async ValueTask DisposeAsync()
     {
         await _released.CancelAsync();
         await _renewal.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _released.Dispose();
         repository.Target.GuardChanges(check: null);
-        using var timeout = new CancellationTokenSource(ReleaseTimeout);
+        using var timeout = new CancellationTokenSource(LeaseFiles.ReleaseTimeout);
         try
         {
-            if (HeldByThisProcess.TryRemove(_file, out _))
+            if (LeaseFiles.HeldByThisProcess.TryRemove(_file, out _))
             {
                 await repository.Target.DeleteAsync(_file, timeout.Token);
             }
@@ -133,7 +123,10 @@ internal sealed class BackupLock(BackupRepository repository, TimeProvider time,
                 .Where(file => file.Name != _file)
         )
         {
-            if (!HasExited(file) && await FindRenewalTimeAsync(file, cancellationToken) > time.GetUtcNow() - Lifetime)
+            if (
+                !LeaseFiles.HasExited(file)
+                && await FindRenewalTimeAsync(file, cancellationToken) > time.GetUtcNow() - LeaseFiles.Lifetime
+            )
             {
                 return file;
             }
@@ -157,25 +150,6 @@ internal sealed class BackupLock(BackupRepository repository, TimeProvider time,
         catch (MediaErrorException)
         {
             return BackupLayout.TimeOf(BackupLayout.RunOf(file));
-        }
-    }
-
-    private static bool HasExited(string file)
-    {
-        var fields = file.Split('.');
-        if (fields[1] != Host)
-        {
-            return false;
-        }
-
-        try
-        {
-            using var process = Process.GetProcessById(int.Parse(fields[2], CultureInfo.InvariantCulture));
-            return process.Id == Environment.ProcessId && !HeldByThisProcess.ContainsKey(file);
-        }
-        catch (ArgumentException)
-        {
-            return true;
         }
     }
 }

@@ -54,8 +54,11 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
         return await new BackupPruning(catalog, isDryRun ? null : targetLock).RunAsync(policy, cancellationToken);
     }
 
+    /// <summary>Applies a retention policy.</summary>
+    /// <exception cref="BackupTargetException">A reader holds the target, or took a hold in the meantime.</exception>
     public async Task<PruneResult> RunAsync(RetentionPolicy policy, CancellationToken cancellationToken)
     {
+        await (targetLock?.EnsureExclusiveAsync(cancellationToken) ?? Task.CompletedTask);
         var names = await _repository.ListSnapshotsAsync(cancellationToken);
         var plan = new RetentionPlan(catalog, savesUsage: targetLock is not null);
         await plan.BuildAsync(names, policy, cancellationToken);
@@ -119,7 +122,7 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
                 continue;
             }
 
-            await targetLock.EnsureHeldAsync(cancellationToken);
+            await targetLock.EnsureExclusiveAsync(cancellationToken);
             await _repository.DeleteManifestAsync(files.Key, cancellationToken);
             foreach (var file in files.Where(file => !file.Name.EndsWith(".json", StringComparison.Ordinal)))
             {
@@ -299,7 +302,7 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
         _freedBytes += file.Length;
         if (targetLock is not null)
         {
-            await targetLock.EnsureHeldAsync(cancellationToken);
+            await targetLock.EnsureExclusiveAsync(cancellationToken);
             await _repository.Target.DeleteAsync(file.Name, cancellationToken);
         }
     }

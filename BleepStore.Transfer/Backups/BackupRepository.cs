@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using BleepStore.Metadata.Snapshots;
-using BleepStore.S3.Wire.Protocol;
 using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Transfer.Backups;
@@ -21,7 +20,10 @@ internal sealed class BackupRepository(IBackupTarget target)
 
     public MirroredFiles Mirrors => LazyInitializer.EnsureInitialized(ref _mirrors, () => new MirroredFiles(this));
 
-    public PackReader Packs { get; } = new(target);
+    public PackReader Packs => new(this);
+
+    /// <summary>The snapshots that the caller is reading. If one is pruned meanwhile, a missing file is reported as that, and not as damage.</summary>
+    public ImmutableArray<string> Reading { get; set; } = [];
 
     public SnapshotMarks Marks => new(this);
 
@@ -97,21 +99,35 @@ internal sealed class BackupRepository(IBackupTarget target)
         ListAsync(folder, cancellationToken).Concat(ListAsync(BackupLayout.CopyOf(folder), cancellationToken));
 
     /// <summary>Call this before counting a missing file as damage.</summary>
-    /// <exception cref="BackupTargetException">The whole target has disappeared.</exception>
+    /// <exception cref="BackupTargetException">The whole target has disappeared, or a snapshot in <see cref="Reading"/> has.</exception>
     public async Task RequirePresentAsync(CancellationToken cancellationToken)
     {
-        if (_hadSnapshots && (await ListSnapshotsAsync(cancellationToken)).IsEmpty)
+        if (!_hadSnapshots)
+        {
+            return;
+        }
+
+        var names = await ListSnapshotsAsync(cancellationToken);
+        if (names.IsEmpty)
         {
             throw new BackupTargetException(
                 $"All snapshots disappeared from {target.Name} while it was being read. Check that it is mounted, and run the command again."
             );
         }
+
+        if (Reading.Except(names).FirstOrDefault() is { } pruned)
+        {
+            throw new BackupTargetException(
+                $"Snapshot {pruned} was pruned from {target.Name} while it was being read. Run the command again for the remaining snapshots. "
+                    + "A command can delay pruning only if it may write to the target."
+            )
+            {
+                IsPruned = true,
+            };
+        }
     }
 
-    /// <summary>Returns the name of the latest snapshot that matches a selector.</summary>
-    /// <param name="selector">
-    /// A snapshot name, a name prefix or a time. A time matches the snapshots at or before it. Null matches any snapshot.
-    /// </param>
+    /// <summary>Returns the name of the snapshot that a <see cref="SnapshotSelector"/> chooses, and makes it the one in <see cref="Reading"/>.</summary>
     /// <exception cref="BackupTargetException">No snapshot matches.</exception>
     public async Task<string> SelectSnapshotAsync(string? selector, CancellationToken cancellationToken)
     {
@@ -121,21 +137,12 @@ internal sealed class BackupRepository(IBackupTarget target)
             throw new BackupTargetException($"No snapshots found in {target.Name}.");
         }
 
-        return FindSnapshot(names, selector)
+        var name = await SnapshotSelector.FindAsync(this, names, selector, cancellationToken)
             ?? throw new BackupTargetException(
                 $"There is no snapshot {selector} in {target.Name}. Snapshots range from {names[0]} to {names[^1]}."
             );
-    }
-
-    /// <summary>
-    /// Returns the latest name that matches a selector (see <see cref="SelectSnapshotAsync"/>), or null if none matches. The names must be
-    /// ordered oldest first.
-    /// </summary>
-    public static string? FindSnapshot(ImmutableArray<string> names, string? selector)
-    {
-        var time = Timestamp.Parse(selector, TimestampSyntax.DateOrTime);
-        return names.LastOrDefault(name => name.StartsWith(selector ?? "", StringComparison.OrdinalIgnoreCase))
-            ?? names.LastOrDefault(name => BackupLayout.TimeOf(name) <= time);
+        Reading = [name];
+        return name;
     }
 
     /// <summary>Reads the intact manifests, newest first.</summary>
@@ -262,11 +269,7 @@ internal sealed class BackupRepository(IBackupTarget target)
         var links = new List<TimelineLink>();
         foreach (var file in await ListAsync(BackupLayout.Links, cancellationToken).ToListAsync(cancellationToken))
         {
-            if (
-                await ReadAllAsync(file.Name, cancellationToken) is { } bytes
-                && TryParse(bytes, BackupJson.Default.TimelineLink) is { } link
-                && link.Timeline == BackupLayout.RunOf(file.Name)
-            )
+            if (await FindLinkAsync(file.Name, cancellationToken) is { } link)
             {
                 links.Add(link);
             }
@@ -275,9 +278,17 @@ internal sealed class BackupRepository(IBackupTarget target)
         return new TimelineLinks(links);
     }
 
-    public ValueTask WriteLinkAsync(TimelineLink link, CancellationToken cancellationToken) =>
+    /// <summary>Reads one link. Returns null if its file is missing or corrupt.</summary>
+    public async Task<TimelineLink?> FindLinkAsync(string file, CancellationToken cancellationToken) =>
+        await ReadAllAsync(file, cancellationToken) is { } bytes
+        && TryParse(bytes, BackupJson.Default.TimelineLink) is { } link
+        && link.Timeline == BackupLayout.RunOf(file)
+            ? link
+            : null;
+
+    public ValueTask WriteLinkAsync(string folder, TimelineLink link, CancellationToken cancellationToken) =>
         target.WriteAsync(
-            $"{BackupLayout.Links}/{link.Timeline}.json",
+            $"{folder}/{link.Timeline}.json",
             JsonSerializer.SerializeToUtf8Bytes(link, BackupJson.Default.TimelineLink),
             cancellationToken
         );

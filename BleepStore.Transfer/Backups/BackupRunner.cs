@@ -144,6 +144,11 @@ internal sealed class BackupRunner(
         progress.Begin("finishing");
         await targetLock.EnsureHeldAsync(cancellationToken);
         await cache.SaveAsync(catalog, cancellationToken);
+        if (Clones is not null)
+        {
+            await UnclaimedCopies.RecordAsync(repository, metadata, Clones, timeline, cancellationToken);
+        }
+
         await RequireFilesAsync(catalog, manifest, cancellationToken);
         await repository.WriteManifestAsync(manifest, cancellationToken);
         if (receipt is not null)
@@ -156,7 +161,10 @@ internal sealed class BackupRunner(
         await AdoptEarlierSnapshotsAsync(repository, timeline, cancellationToken);
         await parent.ReportAsync(progress, cancellationToken);
         var retention = settings.Keep is { } keep
-            ? new RetentionPolicy(keep, manifest.Timeline) { Salvaged = salvaged }
+            ? new RetentionPolicy(keep, manifest.Timeline)
+            {
+                Salvaged = await PartialRestore.FindProtectedAsync(metadata, cancellationToken),
+            }
             : null;
         await new TargetRepair(catalog, targetLock, progress).RunAsync(marked, retention, cancellationToken);
 

@@ -19,7 +19,10 @@ internal sealed class BackupVerification(BackupRepository repository)
         progress.Begin("metadata");
         var copy = BackgroundCopy.BeginCommand(repository.Target.Line.BytesPerSecond);
         TargetProgress.Attach(repository.Target, copy, progress);
+        await using var hold = new ReaderHold(repository.Target, TimeProvider.System);
+        await hold.AcquireAsync(cancellationToken);
         var names = await repository.ListSnapshotsAsync(cancellationToken);
+        repository.Reading = names;
         var marked = await repository.Marks.ListAsync(cancellationToken);
         using var catalog = new PackCatalog(repository);
         await catalog.LoadAsync(cancellationToken);
@@ -39,12 +42,21 @@ internal sealed class BackupVerification(BackupRepository repository)
         foreach (var name in names)
         {
             progress.Begin($"snapshot {name}");
-            if (await HasDamageAsync(name, lost, progress, cancellationToken))
+            repository.Reading = [name];
+            try
             {
-                damaged.Add(name);
+                if (await HasDamageAsync(name, lost, progress, cancellationToken))
+                {
+                    damaged.Add(name);
+                }
+            }
+            catch (BackupTargetException e) when (e.IsPruned)
+            {
+                progress.AddLimitation($"snapshot {name} was pruned during the verification");
             }
         }
 
+        repository.Reading = [];
         ReportFiles(catalog, progress);
         if (catalog.Packs.Any(pack => catalog.ListSalvaged(pack).Count > 0))
         {

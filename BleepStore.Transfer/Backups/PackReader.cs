@@ -3,7 +3,7 @@ using BleepStore.Transfer.Backups.Targets;
 namespace BleepStore.Transfer.Backups;
 
 /// <summary>Reads the indexes and data of a target's packs, and reads around bad blocks.</summary>
-internal sealed class PackReader(IBackupTarget target)
+internal sealed class PackReader(BackupRepository repository)
 {
     private const int IndexReadAheadBytes = 4096;
     private const int BlockBytes = 4096;
@@ -50,10 +50,11 @@ internal sealed class PackReader(IBackupTarget target)
             var part = buffer[(int)(range.Start - offset)..(int)(range.End - offset)];
             try
             {
-                if (await target.ReadAsync(pack, range.Start, part, cancellationToken) != part.Length)
+                if (await repository.Target.ReadAsync(pack, range.Start, part, cancellationToken) != part.Length)
                 {
+                    await repository.RequirePresentAsync(cancellationToken);
                     throw new BackupTargetException(
-                        $"{pack} in {target.Name} was removed or changed while it was being read, possibly by a prune. Run the command again."
+                        $"{pack} in {repository.Target.Name} was removed or changed while it was being read, possibly by a prune. Run the command again."
                     );
                 }
             }

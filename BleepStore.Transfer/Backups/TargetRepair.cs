@@ -1,4 +1,5 @@
 using BleepStore.Maintenance.Integrity;
+using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Transfer.Backups;
 
@@ -97,7 +98,17 @@ internal sealed class TargetRepair(PackCatalog catalog, BackupLock targetLock, C
     {
         progress.Begin("pruning");
         var unverified = catalog.Packs.Where(pack => pack.IsIntact is null).ToList();
-        await new BackupPruning(catalog, targetLock).RunAsync(retention, cancellationToken);
+        try
+        {
+            await new BackupPruning(catalog, targetLock).RunAsync(retention, cancellationToken);
+        }
+        catch (BackupTargetException e) when (e.IsHeldByReader)
+        {
+            progress.AddLimitation(
+                "skipped pruning, because a restore or verification is reading the target, so the next backup prunes instead"
+            );
+        }
+
         foreach (var pack in unverified.Where(pack => pack is { IsIntact: false, IsDeleted: false }))
         {
             Report(FindingKind.BlobDamaged, $"{pack.File.Name} failed its checksum; run bleepstore backup verify");

@@ -29,12 +29,12 @@ internal sealed class TimelineAdoption(BackupRepository repository, IMetadataSto
     public async Task RecordAsync(string timeline, CancellationToken cancellationToken)
     {
         var links = await repository.ReadLinksAsync(cancellationToken);
-        if (
-            BackupLayout.TimeOf(timeline) is not null
-            && await FindNewLinkAsync(links, timeline, cancellationToken) is { } link
-        )
+        foreach (var link in await ListNewLinksAsync(links, timeline, cancellationToken))
         {
-            await repository.WriteLinkAsync(link, cancellationToken);
+            if (BackupLayout.TimeOf(link.Timeline) is not null)
+            {
+                await repository.WriteLinkAsync(BackupLayout.Links, link, cancellationToken);
+            }
         }
     }
 
@@ -44,7 +44,7 @@ internal sealed class TimelineAdoption(BackupRepository repository, IMetadataSto
     {
         timeline ??= NextTimeline;
         var links = await repository.ReadLinksAsync(cancellationToken);
-        if (await FindNewLinkAsync(links, timeline, cancellationToken) is { } link)
+        foreach (var link in await ListNewLinksAsync(links, timeline, cancellationToken))
         {
             links = links.With(link);
         }
@@ -63,31 +63,87 @@ internal sealed class TimelineAdoption(BackupRepository repository, IMetadataSto
             [.. newestFirst.Skip(skip).Where(entry => entry.IsAdopted).Select(entry => entry.Name).Reverse()];
     }
 
-    private async Task<TimelineLink?> FindNewLinkAsync(
+    /// <summary>Finds the latest snapshot of another timeline that the store descends from.</summary>
+    public async Task<SnapshotManifest?> FindAncestorAsync(string timeline, CancellationToken cancellationToken)
+    {
+        await foreach (var snapshot in repository.ReadManifestsAsync(cancellationToken))
+        {
+            if (snapshot.Timeline != timeline && await IsAncestorAsync(snapshot, cancellationToken))
+            {
+                return snapshot;
+            }
+        }
+
+        return null;
+    }
+
+    private async Task<List<TimelineLink>> ListNewLinksAsync(
         TimelineLinks links,
         string timeline,
         CancellationToken cancellationToken
     )
     {
-        if (timeline == Timelines.First || links.Contains(timeline))
+        List<TimelineLink> added = [];
+        if (
+            timeline != Timelines.First
+            && !links.Contains(timeline)
+            && await FindAncestorAsync(timeline, cancellationToken) is { } ancestor
+        )
+        {
+            added.Add(Link(timeline, ancestor));
+            links = links.With(added[0]);
+        }
+
+        // A partially restored store may have moved before it adopts its original's snapshots. They then precede its first timeline.
+        var first = links.FindFirst(timeline);
+        if (
+            first != Timelines.First
+            && await FindSalvagedAsync(links, cancellationToken) is { } salvaged
+            && links.GetTimeline(salvaged) != timeline
+            && salvaged.Timeline != first
+        )
+        {
+            added.Add(Link(first, salvaged));
+        }
+
+        return added;
+    }
+
+    private TimelineLink Link(string timeline, SnapshotManifest through) =>
+        new(timeline, through.Timeline, through.Name)
+        {
+            ClaimedAt = origin.ClaimedAt,
+            Original = through.Source,
+            OriginalBoot = through.HighestBoot,
+        };
+
+    /// <summary>
+    /// Finds the snapshot of a partial restore, if the operator has chosen to adopt it. Without its manifest, the snapshot before it takes
+    /// its place, unless several copies of the store could have written either.
+    /// </summary>
+    private async Task<SnapshotManifest?> FindSalvagedAsync(TimelineLinks links, CancellationToken cancellationToken)
+    {
+        if (
+            await metadata.FindPropertyAsync(PartialRestore.Property, cancellationToken) is not { } name
+            || !origin.Snapshots.Contains(name, StringComparer.Ordinal)
+            || !await PartialAdoption.IsTargetOfAsync(repository, name, cancellationToken)
+        )
         {
             return null;
         }
 
-        await foreach (var snapshot in repository.ReadManifestsAsync(cancellationToken))
-        {
-            if (snapshot.Timeline != timeline && await IsAncestorAsync(snapshot, cancellationToken))
-            {
-                return new TimelineLink(timeline, snapshot.Timeline, snapshot.Name)
-                {
-                    ClaimedAt = origin.ClaimedAt,
-                    Original = snapshot.Source,
-                    OriginalBoot = snapshot.HighestBoot,
-                };
-            }
-        }
-
-        return null;
+        var earlier = repository
+            .ReadManifestsAsync(cancellationToken)
+            .Where(snapshot => string.CompareOrdinal(snapshot.Name, name) <= 0);
+        var latest = await earlier.FirstOrDefaultAsync(cancellationToken);
+        var isCertain =
+            latest is null
+            || latest.Name == name
+            || await earlier.AllAsync(
+                other => links.GetTimeline(other) == links.GetTimeline(latest),
+                cancellationToken
+            );
+        return isCertain ? latest : null;
     }
 
     private async Task<bool> IsAncestorAsync(SnapshotManifest snapshot, CancellationToken cancellationToken)

@@ -37,7 +37,7 @@ internal static class TimelineClaims
 
             // Names are in the order of writing, whatever the two hosts' clocks say.
             var isNewest = string.CompareOrdinal(original.Name, successor.Name) > 0;
-            if (isNewest || BackupLayout.TimeOf(original.Name) > (link.ClaimedAt ?? BackupLayout.TimeOf(link.Timeline)))
+            if (isNewest || original.TakenAt > (link.ClaimedAt ?? BackupLayout.TimeOf(link.Timeline)))
             {
                 throw new BackupTargetException(
                     $"A copy of this store was claimed, but its original has also kept backing up to {repository.Target.Name}. Nothing was restored. "
@@ -74,6 +74,10 @@ internal static class TimelineClaims
         return null;
     }
 
+    /// <summary>Names the host and place that wrote a snapshot, for a message.</summary>
+    public static string DescribeSource(SnapshotManifest snapshot) =>
+        LogText.EscapeControls($"{snapshot.Source?.Host}: {snapshot.Source?.Location}");
+
     // A claim no longer matters once all snapshots of the claimed store have been removed.
     private static Entry? FindSuccessor(TimelineLinks links, TimelineLink link, List<Entry> snapshots)
     {
@@ -90,12 +94,13 @@ internal static class TimelineClaims
             .ReadManifestsAsync(cancellationToken)
             .Select(snapshot => new Entry(
                 snapshot.Name,
+                snapshot.TakenAt,
                 snapshot.Timeline,
                 links.GetTimeline(snapshot),
-                LogText.EscapeControls($"{snapshot.Source?.Host}: {snapshot.Source?.Location}")
+                DescribeSource(snapshot)
             ))
             .ToListAsync(cancellationToken);
 
     /// <summary>A snapshot, with the timeline that wrote it and the one that it belongs to now.</summary>
-    private sealed record Entry(string Name, string Writer, string Owner, string Source);
+    private sealed record Entry(string Name, DateTimeOffset TakenAt, string Writer, string Owner, string Source);
 }

@@ -53,6 +53,10 @@ internal sealed class TimelineLinks(IEnumerable<TimelineLink> links)
         return timelines;
     }
 
+    /// <summary>Returns the oldest timeline that a timeline continues, which can be the timeline itself.</summary>
+    public string FindFirst(string timeline) =>
+        Enumerable.Reverse(_links).Aggregate(timeline, (first, link) => link.Timeline == first ? link.From : first);
+
     private static string Follow(IEnumerable<TimelineLink> links, string timeline, string snapshot)
     {
         foreach (var link in links)

@@ -26,6 +26,14 @@ internal sealed record ClaimReport(
     /// <summary>True if a tier stays with the original, because the restore was partial.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool LeavesTiers { get; init; }
+
+    /// <summary>True if the earlier backups stay with the original, because the restore was partial.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool LeavesBackups { get; init; }
+
+    /// <summary>Null unless this claim lets a partially restored store adopt them.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public PartialAdoption? PartialAdoption { get; init; }
 }
 
 /// <summary>A replication destination that waited for the claim.</summary>

@@ -1,6 +1,8 @@
 using System.Globalization;
 using BleepStore.Common;
 using BleepStore.Maintenance.Ownership;
+using BleepStore.Metadata;
+using BleepStore.Transfer.Replication;
 
 namespace BleepStore.Transfer.Moves;
 
@@ -10,11 +12,11 @@ namespace BleepStore.Transfer.Moves;
 /// </summary>
 internal static class HoldNotice
 {
-    private static readonly Part Storage = new("deletions from its storage", "serve it read-only");
-    private static readonly Part Replication = new("any replication", "pause its replication");
-    private static readonly Part Tiers = new("writes to any tier of the original", "recall and remove its tiers");
+    private static readonly Part Storage = new("delete from its storage", "serve it read-only");
+    private static readonly Part Replication = new("replicate", "pause its replication");
+    private static readonly Part Tiers = new("change tiered data", "recall and remove its tiers");
     private static readonly Part Expiration = new(
-        "lifecycle expiration, which will delete the restored objects that are due",
+        "delete the restored objects that are due to expire",
         "run 'bleepstore storage resume-expiration'"
     );
 
@@ -28,17 +30,59 @@ internal static class HoldNotice
     )
     {
         List<Part> parts = holdsStorage ? [Storage] : [];
+        parts.AddRange(ListParts(destinations, tiers, holdsExpiration));
+        return parts.Count == 0 ? null : CreateFinding(Explain(cause), parts);
+    }
+
+    /// <summary>Describes the store that a command has just restored. It names the claim even if nothing waits for it.</summary>
+    /// <param name="tiers">The tiers that wait for the claim.</param>
+    public static async Task<string> ForRestoreAsync(
+        CopyCause cause,
+        IMetadataStore metadata,
+        string[] tiers,
+        bool holdsExpiration,
+        CancellationToken cancellationToken
+    )
+    {
+        var destinations = await metadata
+            .EnumerateProgressAsync(cancellationToken)
+            .CountAsync(entry => entry.Progress is { IsRemoved: false, IsPaused: false }, cancellationToken);
+        var parts = ListParts(destinations, tiers, holdsExpiration);
+        var held = parts.Count == 0 ? "" : $" {DescribeHold(parts)}";
+        return $"{Explain(cause)}{held} If it replaces the original, stop the original, start this server, and run 'bleepstore storage claim --all'. "
+            + "For a test restore or a clone, do not run that command. See docs/operate/move.md.";
+    }
+
+    /// <summary>Describes an imported database, which shares the original's storage.</summary>
+    public static string ForImport() => Describe(Explain(CopyCause.Imported), [Storage, Replication, Tiers]);
+
+    /// <summary>Describes a cluster that has become a single server. It keeps its tiers.</summary>
+    public static string ForStandaloneConversion() => Describe(Explain(CopyCause.Moved), [Replication]);
+
+    /// <summary>Describes a Raft cluster that has moved to a database. It keeps replicating.</summary>
+    public static string ForDatabaseConversion() => Describe(Explain(CopyCause.Moved), [Tiers]);
+
+    /// <summary>Describes a node after <c>cluster recover</c>. Only its next start compares its place with the recorded one.</summary>
+    public static string ForRecovery() =>
+        Describe(
+            "If this node has both a new address and a new cluster.data_dir, the store counts as a copy, and the following applies.",
+            [Replication, Tiers]
+        );
+
+    private static List<Part> ListParts(int destinations, string[] tiers, bool holdsExpiration)
+    {
+        List<Part> parts = [];
         if (destinations > 0)
         {
             var noun = Plural.Noun(destinations, "destination");
-            var held = string.Create(CultureInfo.InvariantCulture, $"replication to {destinations} {noun}");
+            var held = string.Create(CultureInfo.InvariantCulture, $"replicate to {destinations} {noun}");
             parts.Add(Replication with { Held = held });
         }
 
         if (tiers.Length > 0)
         {
             var noun = Plural.Noun(tiers.Length, "tier");
-            parts.Add(Tiers with { Held = $"writes to {noun} {string.Join(", ", tiers)}" });
+            parts.Add(Tiers with { Held = $"write to {noun} {string.Join(", ", tiers)}" });
         }
 
         if (holdsExpiration)
@@ -46,45 +90,17 @@ internal static class HoldNotice
             parts.Add(Expiration);
         }
 
-        return parts.Count == 0 ? null : CreateFinding(Explain(cause), "It holds back", parts);
+        return parts;
     }
 
-    /// <summary>Describes the copy that a command has just made.</summary>
-    public static string ForCommand(CopyCause cause)
+    private static string Describe(string change, IReadOnlyList<Part> parts) => CreateFinding(change, parts).ToString();
+
+    private static string DescribeHold(IReadOnlyList<Part> parts) =>
+        $"Until it is claimed, it will not {Join([.. parts.Select(part => part.Held)])}.";
+
+    private static StatusFinding CreateFinding(string change, IReadOnlyList<Part> parts)
     {
-        // An imported database shares the original's storage, and a rebuilt one keeps its tiers.
-        Part[] parts = cause switch
-        {
-            CopyCause.Imported => [Storage, Replication, Tiers],
-            CopyCause.Rebuilt => [Replication],
-            _ => [Replication, Tiers],
-        };
-        return Describe(Explain(cause), "Once started, it holds back", parts);
-    }
-
-    /// <summary>Describes a cluster that has become a single server. It keeps its tiers.</summary>
-    public static string ForStandaloneConversion() =>
-        Describe(Explain(CopyCause.Moved), "Once started, it holds back", [Replication]);
-
-    /// <summary>Describes a Raft cluster that has moved to a database. It keeps replicating.</summary>
-    public static string ForDatabaseConversion() => Describe(Explain(CopyCause.Moved), "It holds back", [Tiers]);
-
-    /// <summary>Describes a node after <c>cluster recover</c>. Only its next start compares its place with the recorded one.</summary>
-    public static string ForRecovery() =>
-        Describe(
-            "If this node has both a new address and a new cluster.data_dir, the store counts as a copy.",
-            "It then holds back",
-            [Replication, Tiers]
-        );
-
-    private static string Describe(string change, string lead, IReadOnlyList<Part> parts) =>
-        CreateFinding(change, lead, parts).ToString();
-
-    private static StatusFinding CreateFinding(string change, string lead, IReadOnlyList<Part> parts)
-    {
-        var finding = StatusKinds.StoreHeldBack.Create(
-            $"{change} {lead} {Join([.. parts.Select(part => part.Held)])}."
-        );
+        var finding = StatusKinds.StoreHeldBack.Create($"{change} {DescribeHold(parts)}");
 
         // A read-only server holds nothing else back.
         var steps = parts.Contains(Storage) ? [Storage.CloneStep] : parts.Select(part => part.CloneStep);
@@ -94,7 +110,7 @@ internal static class HoldNotice
     }
 
     private static string Join(string[] items) =>
-        items.Length > 2 ? $"{string.Join(", ", items[..^1])}, and {items[^1]}" : string.Join(" and ", items);
+        items.Length > 2 ? $"{string.Join(", ", items[..^1])}, or {items[^1]}" : string.Join(" or ", items);
 
     private static string Explain(CopyCause cause) =>
         cause switch
@@ -106,6 +122,6 @@ internal static class HoldNotice
             _ => "This store was restored, copied or moved, or another copy has used its storage.",
         };
 
-    /// <summary>Work that is held back, and how a clone does without it.</summary>
+    /// <summary>Work that is held back, worded to follow "will not", and how a clone does without it.</summary>
     private sealed record Part(string Held, string CloneStep);
 }

@@ -34,8 +34,9 @@ internal sealed partial class StoreClaim(
     private const string Repeat = "Fix the cause, and run the command again to finish the claim.";
 
     /// <summary>Claims the store, or only reports what that would do.</summary>
+    /// <param name="adoptsPartial">True to adopt the original's backups even after a partial restore.</param>
     /// <exception cref="ClaimException">The claim is unsafe, or a step has failed.</exception>
-    public async Task<ClaimReport> RunAsync(bool isDryRun, CancellationToken cancellationToken)
+    public async Task<ClaimReport> RunAsync(bool isDryRun, bool adoptsPartial, CancellationToken cancellationToken)
     {
         // A stale replica would miss a destination that was just paused or added.
         using var consistency = ReadConsistency.RequireLatest();
@@ -48,6 +49,15 @@ internal sealed partial class StoreClaim(
         var heldTiers = tiers.All.Where(tier => tier.IsHeldBack).ToList();
         var destinations = await replication.ListHeldAsync(cancellationToken);
         var origin = await FindOriginAsync(cancellationToken);
+        var salvaged = await PartialRestore.FindProtectedAsync(metadata, cancellationToken);
+        PartialAdoption? partial = null;
+        if (adoptsPartial && salvaged is not null)
+        {
+            origin ??= new CopyOrigin(CopyCause.Restored, []) { ClaimedAt = time.GetUtcNow() };
+            origin = origin with { Snapshots = [.. origin.Snapshots, salvaged], ClaimedBy = null };
+            partial = await ListPartialAsync(origin, salvaged, cancellationToken);
+        }
+
         var holdsExpiration = await expiration.IsHoldingAsync(cancellationToken);
         if (!isDryRun)
         {
@@ -84,6 +94,8 @@ internal sealed partial class StoreClaim(
             HasUnverifiedReplicas = destinations.Count > 0 || wasUnverified,
             ResumesExpiration = holdsExpiration,
             LeavesTiers = tiers.All.Any(tier => tier.IsLeftToOriginal),
+            LeavesBackups = salvaged is not null && partial is null,
+            PartialAdoption = partial,
         };
 
         static ClaimedDestination Describe(HeldDestination held) =>
@@ -152,6 +164,44 @@ internal sealed partial class StoreClaim(
         await ownership.Clones.ConfirmAsync(cancellationToken);
     }
 
+    // The backups may hold the only copy of what the restore lacked, so nothing is adopted without a list of them.
+    private async Task<PartialAdoption> ListPartialAsync(
+        CopyOrigin origin,
+        string salvaged,
+        CancellationToken cancellationToken
+    )
+    {
+        var folders = await BackupReceipt.ListFoldersAsync(metadata, cancellationToken);
+        var targets = folders.Select(folder => (Func<IBackupTarget>)(() => new FolderTarget(folder)));
+        try
+        {
+            foreach (var open in backupOptions.Target is null ? targets : targets.Prepend(openTarget))
+            {
+                await using var target = open();
+                var repository = new BackupRepository(target);
+                if (await PartialAdoption.IsTargetOfAsync(repository, salvaged, cancellationToken))
+                {
+                    var own = (await backups.FindLatestAsync(target, cancellationToken))?.Timeline;
+                    var preview = await new TimelineAdoption(repository, metadata, origin).PreviewAsync(
+                        own,
+                        keep: 0,
+                        cancellationToken
+                    );
+                    return await PartialAdoption.ListAsync(repository, salvaged, preview.Adopted, cancellationToken);
+                }
+            }
+        }
+        catch (BackupTargetException e)
+        {
+            throw new ClaimException($"Nothing was claimed. Failed to list the backups to adopt. {e.Message}", e);
+        }
+
+        throw new ClaimException(
+            $"Nothing was claimed. This store was restored from snapshot {salvaged}, which is in no target that it knows. "
+                + "Set backup.target to the original's target, and check that it is mounted."
+        );
+    }
+
     private async Task<AdoptionPreview?> AdoptBackupsAsync(
         CopyOrigin? origin,
         bool isDryRun,
@@ -167,10 +217,12 @@ internal sealed partial class StoreClaim(
         {
             await using var target = openTarget();
             var own = (await backups.FindLatestAsync(target, cancellationToken))?.Timeline;
-            var adoption = new TimelineAdoption(new BackupRepository(target), metadata, origin);
+            var repository = new BackupRepository(target);
+            var adoption = new TimelineAdoption(repository, metadata, origin);
             if (!isDryRun && own is not null)
             {
                 await adoption.RecordAsync(own, cancellationToken);
+                await UnclaimedCopies.RemoveAsync(repository, own, cancellationToken);
             }
 
             var preview = await adoption.PreviewAsync(own, backupOptions.Keep, cancellationToken);

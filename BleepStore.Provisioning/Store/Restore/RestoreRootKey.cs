@@ -6,6 +6,7 @@ using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.KeyServices;
 using BleepStore.Transfer.Backups;
+using BleepStore.Transfer.Backups.Salvage;
 
 namespace BleepStore.Provisioning.Store.Restore;
 
@@ -18,17 +19,21 @@ internal sealed record RestoreRootKey(RootKey Key, bool IsNew = false, bool IsRe
         "If the key is lost, pass --without-root-key to restore everything that it does not encrypt.";
 
     /// <summary>Finds the key before the restore writes anything. Returns null if the snapshot needs none.</summary>
+    /// <param name="saved">The key from <c>--root-key</c>, if any.</param>
     /// <param name="mayReplace">True to continue with another key if the snapshot's is unavailable.</param>
     /// <exception cref="CommandException">The key is unavailable.</exception>
     public static async Task<RestoreRootKey?> FindAsync(
         BackupRepository repository,
-        BackupKeys keys,
+        SnapshotSurvey survey,
+        RootKey? saved,
         bool mayReplace,
         BleepStoreOptions options,
         IReadOnlyDictionary<string, string> environment,
         CancellationToken cancellationToken
     )
     {
+        var keys = survey.Keys;
+        RequireMatch(keys, saved);
         if (keys.Protected.Root is not null)
         {
             return await UnwrapAsync(keys, mayReplace, options, cancellationToken)
@@ -40,7 +45,9 @@ internal sealed record RestoreRootKey(RootKey Key, bool IsNew = false, bool IsRe
 
         if (keys.LocalRootKeyId is not { } needed)
         {
-            return null;
+            return saved is not null && OpenOrGenerate(options, environment).IsNew
+                ? new RestoreRootKey(saved, IsNew: true)
+                : null;
         }
 
         var local = OpenOrGenerate(options, environment);
@@ -62,16 +69,24 @@ internal sealed record RestoreRootKey(RootKey Key, bool IsNew = false, bool IsRe
             return new RestoreRootKey(fileKey);
         }
 
-        var included = await keys.FindIncludedAsync(repository, cancellationToken);
+        var included = saved ?? await keys.FindIncludedAsync(repository, cancellationToken);
         if (included is not null && (local.IsNew || (options.Cluster is not null && !hasFile)))
         {
             return new RestoreRootKey(included, IsNew: true);
         }
 
+        if (saved is not null)
+        {
+            throw Unavailable(
+                $"The snapshot needs the root key {needed}, but {RootKeyFile.DescribeSource(options, environment)} holds the key {local.Key.Id}, "
+                    + "which a restore never replaces. Move or unset that key. To restore to another data directory, pass --data."
+            );
+        }
+
         var found = local.IsNew ? "no root key was found" : $"the configured key is {local.Key.Id}";
         var problem =
             $"The snapshot needs the root key {needed}, but {found}. "
-            + $"Copy the key file to {options.RootKeyPath} or set {EncryptionOptions.RootKeyVariable}. "
+            + $"Pass the saved key with --root-key FILE, or set {EncryptionOptions.RootKeyVariable}. "
             + "To restore to another data directory, pass --data. ";
         if (included is not null)
         {
@@ -83,6 +98,10 @@ internal sealed record RestoreRootKey(RootKey Key, bool IsNew = false, bool IsRe
             throw Unavailable(problem + $"The key is in {file}.");
         }
 
+        var drives = survey.HasPoolData
+            ? "If the drives of a single node's pool have survived, they hold the key and the later changes: "
+                + "list them in storage.disks, and run 'bleepstore disk restore-metadata' instead. "
+            : "";
         return mayReplace
             ? local with
             {
@@ -92,7 +111,7 @@ internal sealed record RestoreRootKey(RootKey Key, bool IsNew = false, bool IsRe
                 problem
                     + "Only backups made with --with-root-key include the key. "
                     + "If the backup is from a cluster that derived its key from cluster.secret, "
-                    + $"restore with a cluster configuration that has the original cluster.secret. {KeylessAdvice}"
+                    + $"restore with a cluster configuration that has the original cluster.secret. {drives}{KeylessAdvice}"
             );
     }
 
@@ -104,6 +123,25 @@ internal sealed record RestoreRootKey(RootKey Key, bool IsNew = false, bool IsRe
         !string.IsNullOrEmpty(RootKeyFile.FromEnvironment(options, environment)) || File.Exists(options.RootKeyPath)
             ? new RestoreRootKey(RootKeyFile.Open(options, environment, mayCreate: false))
             : new RestoreRootKey(RootKey.Generate(), IsNew: true);
+
+    // A wrong file is a mistake that the operator can correct, so it never leads to a restore without the key.
+    private static void RequireMatch(BackupKeys keys, RootKey? saved)
+    {
+        if (saved is not null && keys.Protected.Root is { } root)
+        {
+            throw Unavailable(
+                $"{root.Service} protects the root key of snapshot {keys.Manifest.Name}. Omit --root-key, and configure encryption.root_key_service."
+            );
+        }
+
+        if (saved is not null && keys.LocalRootKeyId is { } needed && !keys.IsOpenedBy(saved))
+        {
+            throw Unavailable(
+                $"The key from --root-key is {saved.Id}, but snapshot {keys.Manifest.Name} needs the root key {needed}. "
+                    + $"If the key was rotated after that snapshot, pass retired-{needed}.key."
+            );
+        }
+    }
 
     private static CommandException Unavailable(string message) => new(ExitCodes.StoreUnavailable, message);
 

@@ -6,7 +6,6 @@ using BleepStore.Api.CommandLine;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sources;
 using BleepStore.Maintenance.Integrity;
-using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata.Commands;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Provisioning.Store;
@@ -14,7 +13,6 @@ using BleepStore.Provisioning.Store.Restore;
 using BleepStore.Tests.Maintenance.Integrity;
 using BleepStore.Tests.Support.Servers;
 using BleepStore.Transfer.Backups;
-using BleepStore.Transfer.Moves;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Transfer.Backups;
@@ -215,7 +213,9 @@ public sealed class BackupCommandTests : IDisposable
             ["BLEEPSTORE__METADATA__ENGINE"] = "local",
             ["BLEEPSTORE__STORAGE__BACKEND"] = "sqlite",
         };
-        var notice = HoldNotice.ForCommand(CopyCause.Restored) + "\n";
+        const string notice =
+            "This store was restored from a backup. If it replaces the original, stop the original, start this server, and run "
+            + "'bleepstore storage claim --all'. For a test restore or a clone, do not run that command. See docs/operate/move.md.\n";
         (await RunAsync("restore")).ShouldBe((ExitCodes.Success, notice));
         var (exitCode, errors) = await RunAsync("restore");
         exitCode.ShouldBe(ExitCodes.StoreUnavailable);

@@ -311,6 +311,10 @@ public sealed class PartialRestoreTests : IAsyncDisposable
         File.Exists(snapshot).ShouldBeTrue();
         _original.TierFiles.ShouldBe(blobs);
         (await File.ReadAllTextAsync(ownerFile, Token)).ShouldBe(owner);
+        (await New.RunSuccessfullyAsync("storage", "claim", "--all", "--adopt-backups")).ShouldContain(
+            "The original keeps its tiers"
+        );
+        (await File.ReadAllTextAsync(ownerFile, Token)).ShouldBe(owner);
         await New.RunSuccessfullyAsync("storage", "claim", "--tier", "cold", "--force");
         _restored.Tier.IsOwned.ShouldBeTrue();
     }

@@ -46,7 +46,9 @@ public sealed class RestoreEffectTests : IAsyncLifetime
     {
         await ExpireInAsync(_original, year: 2020);
 
-        (await RestoreAsync()).ShouldContain("already due to expire, for example in bucket files");
+        (await RestoreAsync()).ShouldMatch(
+            "(?s)already due to expire, for example in bucket files.*it will not delete the restored objects that are due to expire. If"
+        );
 
         await _restored.StartAsync();
         (await _restored.GetHealthAsync()).ShouldBe("degraded");

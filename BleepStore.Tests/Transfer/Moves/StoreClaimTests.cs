@@ -61,10 +61,10 @@ public sealed class StoreClaimTests : IAsyncLifetime
         var failing = health["checks"]!.AsObject().Where(check => (string?)check.Value!["status"] != "ok");
         var message = (string)failing.ShouldHaveSingleItem().Value!["message"]!;
         message.ShouldMatch(
-            "moved or copied.*replication to 1 destination and writes to tier cold.*claim --all.*clone"
+            "moved or copied.*will not replicate to 1 destination or write to tier cold.*claim --all.*clone"
         );
         message.ShouldNotContain(_directory.Path);
-        await copy.Server.Log.WaitForAsync("writes to tier cold");
+        await copy.Server.Log.WaitForAsync("write to tier cold");
         var overview = JsonNode.Parse((await copy.RunAsync("status", "--json")).Output)!;
         overview["problems"]!.AsArray().Select(problem => (string?)problem).ShouldBe([message]);
         var (exitCode, screen) = await copy.RunAsync("status");
@@ -253,7 +253,7 @@ public sealed class StoreClaimTests : IAsyncLifetime
         output
             .TrimEnd()
             .Split('\n')[^1]
-            .ShouldMatch("^This store was imported.*storage, any replication, and writes.*claim --all.*clone");
+            .ShouldMatch("^This store was imported.*storage, replicate, or change tiered.*claim --all.*clone");
         await copy.StartWithoutWatchAsync();
         copy.Server.Services.GetRequiredService<StorageOwnership>().Finding!.Kind.ShouldBe(MismatchKind.Unclaimed);
         (await copy.RunAsync("status", "--json")).Output.ShouldContain("This store was imported");

@@ -4,19 +4,21 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Accounts;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Rules.Acl;
 using BleepStore.S3.Rules.Tiering;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
+using BleepStore.Storage.Pool.Streaming;
 using BleepStore.Transfer.Backups.Salvage;
 using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Transfer.Backups.Buckets;
 
 /// <summary>Options for a bucket restore.</summary>
-/// <param name="Snapshot">A snapshot name, name prefix or time. See <see cref="BackupRepository.SelectSnapshotAsync"/>.</param>
+/// <param name="Snapshot">A snapshot name, name prefix or time. See <see cref="SnapshotSelector"/>.</param>
 /// <param name="ToBucket">The destination, or null for the original bucket.</param>
 /// <param name="Overwrite">True to replace current objects whose content differs from the snapshot.</param>
 /// <param name="AllowsPartial">True to continue past damaged metadata files.</param>
@@ -28,7 +30,11 @@ internal sealed record BucketRestoreSettings(
     bool Overwrite = false,
     bool IsDryRun = false,
     bool AllowsPartial = false
-);
+)
+{
+    /// <summary>The snapshot's root key, if the operator has passed it. It only decrypts the snapshot's keys, and is never stored.</summary>
+    public RootKey? RootKey { get; init; }
+}
 
 /// <summary>
 /// Restores one bucket or prefix into a running store. Each object version is committed separately, and only if no client has changed the
@@ -63,6 +69,11 @@ internal sealed class BucketRestore(
         progress.Begin("metadata");
         var copy = BackgroundCopy.BeginCommand(target.Line.BytesPerSecond);
         TargetProgress.Attach(target, copy, progress);
+
+        // The objects on failed disks must not each wait for those disks.
+        ReadSeries.Current = new ReadSeries();
+        await using var hold = new ReaderHold(target, time);
+        await hold.AcquireAsync(cancellationToken);
         var repository = new BackupRepository(target);
         var manifests = new ManifestSalvage(repository, settings.AllowsPartial);
         var name = await manifests.FindRunAsync(settings.Snapshot, cancellationToken)
@@ -86,6 +97,7 @@ internal sealed class BucketRestore(
             settings.AllowsPartial ? Replace : null,
             cancellationToken
         );
+        source = source.WithRootKey(settings.RootKey);
         var hasGap = false;
         if (
             settings.Prefix.Length > 0
@@ -103,7 +115,7 @@ internal sealed class BucketRestore(
         using var catalog = new PackCatalog(repository);
         await catalog.LoadAsync(cancellationToken);
         var destination = await new RestoreDestination(metadata, time).PrepareAsync(
-            source.Record,
+            source,
             settings,
             report,
             cancellationToken
@@ -187,14 +199,14 @@ internal sealed class BucketRestore(
         // is unknown, so it is not excluded. Selecting it makes the restore fail, which is safer than silently using an older snapshot.
         var own = (await backups.FindLatestAsync(repository.Target, cancellationToken))?.Timeline;
         var foreign = snapshots.Where(snapshot => snapshot.Timeline != own).Select(snapshot => snapshot.Name);
-        return BackupRepository.FindSnapshot(
-            (await repository.ListSnapshotsAsync(cancellationToken)).RemoveRange(foreign),
-            selector
-        )
+        var candidates = (await repository.ListSnapshotsAsync(cancellationToken)).RemoveRange(foreign);
+        name = await SnapshotSelector.FindAsync(repository, candidates, selector, cancellationToken)
             ?? throw new BackupTargetException(
                 $"{repository.Target.Name} has snapshots from several copies of the store, and this server's copy wrote none of the matching snapshots. "
                     + "Pass a full name from 'bleepstore backup list' to --snapshot."
             );
+        repository.Reading = [name];
+        return name;
     }
 
     private async ValueTask RestoreKeyAsync(

@@ -15,12 +15,13 @@ internal sealed class RestoreDestination(IMetadataStore metadata, TimeProvider t
     /// <summary>Returns the destination bucket, or null if it does not exist and this is a dry run.</summary>
     /// <exception cref="BackupTargetException">The bucket cannot receive the objects. Nothing was changed.</exception>
     public async Task<BucketRecord?> PrepareAsync(
-        BucketRecord source,
+        SnapshotBucket snapshot,
         BucketRestoreSettings settings,
         BucketRestoreReport report,
         CancellationToken cancellationToken
     )
     {
+        var source = snapshot.Record;
         var name = settings.ToBucket ?? source.Name;
         if (await metadata.FindBucketAsync(name, cancellationToken) is null)
         {
@@ -55,6 +56,11 @@ internal sealed class RestoreDestination(IMetadataStore metadata, TimeProvider t
             );
         }
 
+        if (!snapshot.IsReplacement)
+        {
+            ReviewAccess(source, bucket, isConfirmed: settings.ToBucket is not null, report);
+        }
+
         if (bucket.Configurations.ContainsKey(LifecycleConfiguration.Document.Name))
         {
             report.AddNote(
@@ -80,6 +86,39 @@ internal sealed class RestoreDestination(IMetadataStore metadata, TimeProvider t
         }
 
         return bucket;
+    }
+
+    // Whoever removed a setting from the original bucket chose to. An application that created the bucket again never knew the setting.
+    private static void ReviewAccess(
+        BucketRecord source,
+        BucketRecord bucket,
+        bool isConfirmed,
+        BucketRestoreReport report
+    )
+    {
+        if (string.Join("; ", AccessLimits.ListMissing(source, bucket)) is { Length: > 0 } missing)
+        {
+            var problem = $"lacks settings that limited access to the objects in the snapshot: {missing}.";
+            var isRecreated = bucket.BucketId != source.BucketId || bucket.CreatedAt != source.CreatedAt;
+            if (isRecreated && !isConfirmed)
+            {
+                throw new BackupTargetException(
+                    $"Bucket {bucket.Name} was created again, and {problem} Nothing was restored. "
+                        + $"Apply those settings first. To restore without them, pass --to-bucket {bucket.Name}."
+                );
+            }
+
+            report.AddNote($"Warning: bucket {bucket.Name} {problem}");
+        }
+
+        var encryption = EncryptionConfiguration.Document.Name;
+        if (source.Configurations.ContainsKey(encryption) && !bucket.Configurations.ContainsKey(encryption))
+        {
+            report.AddNote(
+                $"Warning: bucket {bucket.Name} lacks the default encryption that it has in the snapshot. "
+                    + "Restored objects keep their encryption, but new uploads do not get it."
+            );
+        }
     }
 
     // Versions that were imported from another S3 server keep that server's version IDs. Some requests accept such IDs only if the bucket

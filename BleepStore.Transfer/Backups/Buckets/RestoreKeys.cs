@@ -96,7 +96,7 @@ internal sealed class RestoreKeys(ObjectKeys keys, EncryptionSettings settings, 
             }
         }
 
-        return source.StoreKeys.Where(StoreKeys.IsStoreKey).Select(key => Unwrap(key, source.Manifest, unwrapped));
+        return source.StoreKeys.Where(StoreKeys.IsStoreKey).Select(key => Unwrap(key, source, unwrapped));
     }
 
     private async Task<bool> CanOpenAsync(EncryptionRecord record, CancellationToken cancellationToken)
@@ -111,12 +111,15 @@ internal sealed class RestoreKeys(ObjectKeys keys, EncryptionSettings settings, 
         }
     }
 
-    private byte[] Unwrap(StoreKeyRecord key, SnapshotManifest manifest, List<byte[]> protectedRoots)
+    private byte[] Unwrap(StoreKeyRecord key, SnapshotBucket source, List<byte[]> protectedRoots)
     {
+        var manifest = source.Manifest;
         try
         {
             var sourceKey = protectedRoots
                 .Select(RootKey.FromService)
+                .Append(source.SavedKey)
+                .OfType<RootKey>()
                 .FirstOrDefault(root => root.IsWrappedByCurrentKey(key.WrappedKey.Span))
                 ?? (manifest.RootKey is { } hex ? RootKey.Parse(hex, "the snapshot") : rootKey);
             return sourceKey.Unwrap(key.WrappedKey.Span, StoreKeys.ContextOf(key.Id));
@@ -124,7 +127,7 @@ internal sealed class RestoreKeys(ObjectKeys keys, EncryptionSettings settings, 
         catch (RootKeyException e)
         {
             throw new InvalidDataException(
-                $"its encryption key is unavailable; the restore needs the root key {manifest.RootKeyId} or the KMS key that encrypted the object",
+                $"its encryption key is unavailable; the restore needs the root key {manifest.RootKeyId} (pass --root-key FILE) or the KMS key that encrypted the object",
                 e
             );
         }

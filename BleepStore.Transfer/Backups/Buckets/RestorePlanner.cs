@@ -1,3 +1,4 @@
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
@@ -5,6 +6,7 @@ using BleepStore.Metadata.Snapshots;
 using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
+using BleepStore.Storage.Pool;
 using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Transfer.Backups.Buckets;
@@ -127,12 +129,12 @@ internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reade
     // the version no longer exists and does nothing.
     private async Task<bool> IsCorruptAsync(ObjectRecord version, CancellationToken cancellationToken)
     {
-        string? tier = null;
+        Segment? current = null;
         try
         {
             await foreach (var (segment, _, _) in reader.SegmentsAsync(version, 0, version.Size, cancellationToken))
             {
-                tier = segment.Tier;
+                current = segment;
                 await using var content = await reader.OpenStoredAsync(
                     segment,
                     0,
@@ -144,9 +146,9 @@ internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reade
 
             return false;
         }
-        catch (StorageUnavailableException e) when (tier is not null)
+        catch (StorageUnavailableException e) when (current is { } failed)
         {
-            if (await tiers.IsOutageAsync(tier, e, cancellationToken))
+            if (await IsOutageAsync(failed, e, cancellationToken))
             {
                 throw;
             }
@@ -158,4 +160,14 @@ internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reade
             return true;
         }
     }
+
+    private async Task<bool> IsOutageAsync(
+        Segment segment,
+        StorageUnavailableException error,
+        CancellationToken cancellationToken
+    ) =>
+        segment.Tier is { } tier
+            ? await tiers.IsOutageAsync(tier, error, cancellationToken)
+            : reader.PrimaryStorage is not PoolObjectStorage pool
+                || !await StorageOutage.NeedsFailedDisksAsync(pool, ContentWriter.ToBlob(segment), cancellationToken);
 }

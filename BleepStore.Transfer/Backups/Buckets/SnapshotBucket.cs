@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.Transfer.Backups.Salvage;
 using BleepStore.Transfer.Backups.Targets;
@@ -38,6 +39,9 @@ internal sealed record SnapshotBucket(
 
     /// <summary>True if the bucket's own row is lost, and <see cref="Record"/> replaces it.</summary>
     public bool IsReplacement { get; init; }
+
+    /// <summary>The root key of the store that was backed up, if the operator has passed it.</summary>
+    public RootKey? SavedKey { get; private init; }
 
     /// <summary>Locates a bucket. Corrupt chunks that belong to other buckets are skipped.</summary>
     /// <exception cref="BackupTargetException">The snapshot has no such bucket.</exception>
@@ -83,6 +87,27 @@ internal sealed record SnapshotBucket(
             : throw new BackupTargetException(
                 $"The intact files of snapshot {manifest.Name} do not name the bucket {name}. "
                     + $"Buckets that have lost their records, and that --bucket accepts: {names}."
+            );
+    }
+
+    /// <summary>Adds the operator's copy of the root key, if there is one.</summary>
+    /// <exception cref="BackupTargetException">The snapshot has another root key.</exception>
+    public SnapshotBucket WithRootKey(RootKey? saved)
+    {
+        var needed = StoreKeys
+            .Where(S3.Rules.Encryption.StoreKeys.IsStoreKey)
+            .Select(key => RootKey.IdOf(key.WrappedKey.Span))
+            .Append(Manifest.RootKeyId)
+            .OfType<string>()
+            .ToList();
+        return saved is null || needed.Count == 0 || needed.Exists(saved.Includes)
+            ? this with
+            {
+                SavedKey = saved,
+            }
+            : throw new BackupTargetException(
+                $"The key from --root-key is {saved.Id}, but snapshot {Manifest.Name} needs root key {needed[0]}. "
+                    + "Pass that key, or choose another snapshot with --snapshot."
             );
     }
 

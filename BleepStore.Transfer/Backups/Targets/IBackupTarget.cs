@@ -54,6 +54,12 @@ internal sealed class BackupTargetException(string message, Exception? innerExce
     /// <summary>True if the target has no free space.</summary>
     public bool IsFull { get; private init; }
 
+    /// <summary>True if pruning has stopped because a restore or verification is reading the target.</summary>
+    public bool IsHeldByReader { get; init; }
+
+    /// <summary>True if a snapshot was removed while it was being read.</summary>
+    public bool IsPruned { get; init; }
+
     public static BackupTargetException Full(string message, Exception? innerException = null) =>
         new(
             $"{message.TrimEnd('.')}. The target is full. Add space, or remove old snapshots with 'bleepstore backup prune TARGET --keep N'.",

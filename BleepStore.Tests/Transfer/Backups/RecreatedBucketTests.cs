@@ -1,0 +1,134 @@
+using Amazon.S3;
+using Amazon.S3.Model;
+using BleepStore.Maintenance.Integrity;
+using BleepStore.Transfer.Backups.Buckets;
+using BleepStore.Transfer.Backups.Targets;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace BleepStore.Tests.Transfer.Backups;
+
+/// <summary>Restores into a bucket that lacks settings of the snapshot's bucket.</summary>
+public sealed class RecreatedBucketTests : BackupTest
+{
+    private static readonly BucketRestoreSettings Whole = new(Bucket);
+
+    [Theory]
+    [InlineData("bucket policy")]
+    [InlineData("Block Public Access")]
+    [InlineData("BucketOwnerEnforced")]
+    [InlineData("Requester Pays")]
+    public async Task A_missing_limit_on_access_is_named_and_needs_confirmation(string setting)
+    {
+        await ApplyAsync(setting);
+        await BackUpAndRecreateAsync();
+
+        (await Should.ThrowAsync<BackupTargetException>(() => RestoreAsync(Whole))).Message.ShouldMatch(
+            $"{setting}.*--to-bucket {Bucket}"
+        );
+
+        (await GetRecordAsync("a")).ShouldBeNull();
+        var confirmed = await RestoreAsync(Whole with { ToBucket = Bucket, IsDryRun = true });
+        confirmed.Notes.ShouldHaveSingleItem().ShouldContain(setting);
+        await ApplyAsync(setting);
+        (await RestoreAsync(Whole)).Notes.ShouldBeEmpty();
+        (await GetRecordAsync("a")).ShouldNotBeNull();
+    }
+
+    [Fact]
+    public async Task Another_policy_does_not_replace_a_denial()
+    {
+        await ApplyAsync("bucket policy");
+        await BackUpAndRecreateAsync();
+        await PutPolicyAsync("Deny", "other/*");
+
+        await Should.ThrowAsync<BackupTargetException>(() => RestoreAsync(Whole));
+    }
+
+    [Fact]
+    public async Task A_policy_that_only_allowed_and_default_encryption_need_no_confirmation()
+    {
+        await PutPolicyAsync("Allow", "*");
+        var rule = new ServerSideEncryptionRule
+        {
+            ServerSideEncryptionByDefault = new() { ServerSideEncryptionAlgorithm = ServerSideEncryptionMethod.AES256 },
+        };
+        await Server.Client.PutBucketEncryptionAsync(
+            new()
+            {
+                BucketName = Bucket,
+                ServerSideEncryptionConfiguration = new() { ServerSideEncryptionRules = [rule] },
+            },
+            Token
+        );
+        await BackUpAndRecreateAsync();
+
+        var result = await RestoreAsync(Whole);
+
+        result.Restored.ShouldBe(1);
+        result.Notes.ShouldHaveSingleItem().ShouldContain("default encryption");
+    }
+
+    [Fact]
+    public async Task A_limit_that_was_removed_from_the_same_bucket_causes_only_a_warning()
+    {
+        await ApplyAsync("bucket policy");
+        await BackUpAsync();
+        await Server.Client.DeleteBucketPolicyAsync(Bucket, Token);
+
+        (await RestoreAsync(Whole)).Notes.ShouldHaveSingleItem().ShouldContain("bucket policy");
+    }
+
+    private Task ApplyAsync(string setting) =>
+        setting switch
+        {
+            "bucket policy" => PutPolicyAsync("Deny", "private/*"),
+            "Block Public Access" => Server.Client.PutPublicAccessBlockAsync(
+                new()
+                {
+                    BucketName = Bucket,
+                    PublicAccessBlockConfiguration = new() { IgnorePublicAcls = true },
+                },
+                Token
+            ),
+            "BucketOwnerEnforced" => Server.Client.PutBucketOwnershipControlsAsync(
+                new()
+                {
+                    BucketName = Bucket,
+                    OwnershipControls = new()
+                    {
+                        Rules = [new() { ObjectOwnership = ObjectOwnership.BucketOwnerEnforced }],
+                    },
+                },
+                Token
+            ),
+            _ => Server.Client.PutBucketRequestPaymentAsync(
+                Bucket,
+                new RequestPaymentConfiguration { Payer = "Requester" },
+                Token
+            ),
+        };
+
+    private async Task PutPolicyAsync(string effect, string keys) =>
+        await Server.Client.PutBucketPolicyAsync(
+            Bucket,
+            $$"""{"Statement":[{"Effect":"{{effect}}","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::{{Bucket}}/{{keys}}"}]}""",
+            Token
+        );
+
+    private async Task BackUpAndRecreateAsync()
+    {
+        await PutAsync("a");
+        await BackUpAsync();
+        await Server.Client.DeleteObjectAsync(Bucket, "a", Token);
+        await Server.Client.DeleteBucketAsync(Bucket, Token);
+        await Server.Client.PutBucketAsync(Bucket, Token);
+    }
+
+    private async Task<BucketRestoreResult> RestoreAsync(BucketRestoreSettings settings)
+    {
+        var report = new BucketRestoreReport(Target.Name, settings.IsDryRun);
+        var run = new CheckRun("restore", TimeProvider.System.GetUtcNow());
+        await Server.Services.GetRequiredService<BucketRestore>().RunAsync(Target, settings, report, run, Token);
+        return report.ToResult();
+    }
+}
