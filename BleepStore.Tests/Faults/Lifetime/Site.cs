@@ -43,6 +43,9 @@ internal sealed class Site(World world, string name, SiteSettings settings) : IA
     /// <summary>A disk's directory, and the file system that it gets at the next start.</summary>
     public (string Path, IFileSystem Files)? FaultyDrive { get; set; }
 
+    /// <summary>See <see cref="TestDeployment.OnOutput"/>. It applies to offline commands.</summary>
+    public Action<string>? OnOutput { get; set; }
+
     public bool IsRunning => _first is not null;
 
     public bool HasPeer => _peer is not null;
@@ -218,6 +221,7 @@ internal sealed class Site(World world, string name, SiteSettings settings) : IA
         {
             Settings = own.ToKeys(world.Outside, world.Options.Postgres),
             Time = world.Clock,
+            OnOutput = OnOutput,
             Configure = options =>
             {
                 MakeQuiet(options);

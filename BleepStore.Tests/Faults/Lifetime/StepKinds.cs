@@ -53,6 +53,7 @@ internal static class StepKinds
         new("backup", 3, BackupEvents.BackUpAsync),
         new("restore", 3, BackupEvents.RestoreAsync),
         new("bucket-restore", 3, BackupEvents.RestoreBucketAsync),
+        new("slow-restore", 2, RetentionEvents.OverlapRestoreAsync),
         new("move", 3, SuccessorEvents.MoveAsync) { Layouts = Local },
         new("engine", 3, SuccessorEvents.ChangeEngineAsync),
         new("import", 3, ImportEvents.ImportAsync),

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json.Nodes;
 using Amazon.S3.Model;
 using BleepStore.Api.CommandLine;
@@ -39,6 +40,9 @@ internal sealed class TestDeployment(string home) : IAsyncDisposable
 
     /// <summary>The clock of the server and of the commands.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>Receives what a command prints. The command waits until it returns.</summary>
+    public Action<string>? OnOutput { get; init; }
 
     public bool IsRunning => _server is not null;
 
@@ -180,7 +184,7 @@ internal sealed class TestDeployment(string home) : IAsyncDisposable
             environment[name] = value;
         }
 
-        await using var output = new StringWriter();
+        await using var output = new ObservedWriter(OnOutput);
         return (await CommandLineApp.RunAsync(arguments, environment, output, output, time: Time), output.ToString());
     }
 
@@ -189,5 +193,14 @@ internal sealed class TestDeployment(string home) : IAsyncDisposable
         var (exitCode, output) = await RunAsync(arguments);
         exitCode.ShouldBe(ExitCodes.Success, output);
         return output;
+    }
+
+    private sealed class ObservedWriter(Action<string>? observe) : StringWriter(CultureInfo.InvariantCulture)
+    {
+        public override void Write(string? value)
+        {
+            base.Write(value);
+            observe?.Invoke(value ?? "");
+        }
     }
 }
