@@ -10,6 +10,7 @@ namespace BleepStore.Transfer.Backups;
 /// </summary>
 internal sealed class RestoreJournal
 {
+    private const string Suffix = ".restore-progress";
     private const string TiersLine = "tiers ";
     private const string RowsLine = "rows";
     private const string LineEnd = ";";
@@ -24,7 +25,7 @@ internal sealed class RestoreJournal
     /// <param name="hasRepeatableRows">False if each run generates other rows, so that no run can add to those of another.</param>
     public RestoreJournal(string database, string plan, bool hasRepeatableRows)
     {
-        _path = database + ".restore-progress";
+        _path = database + Suffix;
         _plan = plan;
         _hasRepeatableRows = hasRepeatableRows;
     }
@@ -39,6 +40,9 @@ internal sealed class RestoreJournal
 
     /// <summary>The blobs that earlier runs have stored, and whose locations they have committed.</summary>
     public BlobIdSet Stored { get; } = new();
+
+    /// <summary>Returns true if a restore to a database has begun and not finished.</summary>
+    public static bool ExistsFor(string database) => File.Exists(database + Suffix);
 
     /// <summary>Returns true if the file describes the same restore.</summary>
     public bool CanResume() =>

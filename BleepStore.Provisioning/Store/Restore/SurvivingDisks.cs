@@ -2,6 +2,7 @@ using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Snapshots;
 using BleepStore.Provisioning.Startup;
+using BleepStore.Transfer.Backups;
 
 namespace BleepStore.Provisioning.Store.Restore;
 
@@ -9,6 +10,7 @@ namespace BleepStore.Provisioning.Store.Restore;
 internal static class SurvivingDisks
 {
     /// <summary>Call this before anything offers to give up data. Such disks are not empty, so the restore could not succeed anyway.</summary>
+    /// <remarks>The disks of an interrupted restore are left to the checks that decide whether it can continue.</remarks>
     /// <exception cref="CommandException">A disk holds a metadata snapshot.</exception>
     public static async Task RejectAsync(BleepStoreOptions options, CancellationToken cancellationToken)
     {
@@ -17,6 +19,7 @@ internal static class SurvivingDisks
         if (
             options is { Cluster: null, Metadata.IsOnDisk: true }
             && locations.NeedsPool
+            && !RestoreJournal.ExistsFor(options.Metadata.SqlitePath)
             && await locations.AnyAsync(HoldsMetadata, cancellationToken)
         )
         {

@@ -127,7 +127,8 @@ internal sealed class RestoreKeys(ObjectKeys keys, EncryptionSettings settings, 
         catch (RootKeyException e)
         {
             throw new InvalidDataException(
-                $"its encryption key is unavailable; the restore needs the root key {manifest.RootKeyId} (pass --root-key FILE) or the KMS key that encrypted the object",
+                $"its encryption key is unavailable; the restore needs the root key {manifest.RootKeyId} (pass --root-key FILE) "
+                    + "or the KMS key that encrypted the object",
                 e
             );
         }
