@@ -4,6 +4,7 @@ using BleepStore.Cli.Connection;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Provisioning.Store;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Cli;
 
@@ -35,6 +36,15 @@ internal sealed class CommandBuilder(
 
     /// <summary>True if the output goes to a terminal, even if the input does not come from one.</summary>
     public bool PrintsToTerminal { get; init; }
+
+    /// <summary>Prints a warning if <c>AWS_CA_BUNDLE</c> names an unusable file.</summary>
+    public void WarnAboutCaBundle()
+    {
+        if (CaBundle.Read(environment, isServer: false).FindProblem() is { } problem)
+        {
+            errors.WriteLine($"bleepstore: warning: {LogText.EscapeControls(problem)}");
+        }
+    }
 
     /// <summary>Creates a command that takes only the given arguments and options.</summary>
     public Command Create(

@@ -13,6 +13,14 @@ internal sealed class BufferingHandler(HttpMessageHandler inner, bool streamsObj
 #pragma warning disable CA2000 // The client disposes its handlers.
     public static HttpClient CreateClient(TimeSpan timeout) =>
         new(new BufferingHandler(new TransferHandler(TimeProvider.System), streamsObjects: true)) { Timeout = timeout };
+
+    /// <summary>Creates a client for an object storage service. It also keeps to the server's <see cref="ServerLimit"/>.</summary>
+    /// <param name="trust">Null to trust only the system's roots.</param>
+    public static HttpClient CreateStorageClient(TimeSpan timeout, CaBundle? trust)
+    {
+        var connections = new TransferHandler(TimeProvider.System, pool => trust?.AddTo(pool));
+        return new(new BufferingHandler(new ThrottleHandler(connections), streamsObjects: true)) { Timeout = timeout };
+    }
 #pragma warning restore CA2000
 
     protected override async Task<HttpResponseMessage> SendAsync(

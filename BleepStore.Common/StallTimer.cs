@@ -7,6 +7,8 @@ internal sealed class StallTimer : IDisposable
     private readonly CancellationToken _outer;
     private readonly CancellationTokenSource _source;
     private readonly CancellationTokenRegistration _link;
+    private volatile bool _isPaused;
+    private int _holds;
 
     public StallTimer(TimeSpan limit, TimeProvider time, CancellationToken cancellationToken)
     {
@@ -23,10 +25,31 @@ internal sealed class StallTimer : IDisposable
     public bool HasExpired => Token.IsCancellationRequested && !_outer.IsCancellationRequested;
 
     /// <summary>Records progress.</summary>
-    public void Restart() => Set(_limit);
+    public void Restart()
+    {
+        _isPaused = false;
+        Update();
+    }
 
     /// <summary>Stops the timer until <see cref="Restart"/>, for a wait that the other server does not cause.</summary>
-    public void Pause() => Set(Timeout.InfiniteTimeSpan);
+    public void Pause()
+    {
+        _isPaused = true;
+        Update();
+    }
+
+    /// <summary>Stops the timer until <see cref="Release"/>, whatever its owner does meanwhile.</summary>
+    public void Hold()
+    {
+        Interlocked.Increment(ref _holds);
+        Update();
+    }
+
+    public void Release()
+    {
+        Interlocked.Decrement(ref _holds);
+        Update();
+    }
 
     /// <summary>Ends the attempt as stalled.</summary>
     public Task ExpireAsync() => _source.CancelAsync();
@@ -37,11 +60,11 @@ internal sealed class StallTimer : IDisposable
         _source.Dispose();
     }
 
-    private void Set(TimeSpan delay)
+    private void Update()
     {
         try
         {
-            _source.CancelAfter(delay);
+            _source.CancelAfter(_isPaused || Volatile.Read(ref _holds) > 0 ? Timeout.InfiniteTimeSpan : _limit);
         }
         catch (ObjectDisposedException)
         {

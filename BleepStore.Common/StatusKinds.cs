@@ -124,6 +124,22 @@ internal static class StatusKinds
             "docs/operate/monitoring.md#logs"
         )
     );
+    public static readonly StatusKind ProviderThrottling = Define(
+        "provider_throttling",
+        Warning,
+        Read(
+            "If that is too slow, raise its request limit or lower the load.",
+            "docs/reference/transfers.md#throttling"
+        )
+    );
+    public static readonly StatusKind ThrottlingFailsRequests = Define(
+        "throttling_fails_requests",
+        Error,
+        Read(
+            "Check the provider's status, and raise its request limit or lower the load.",
+            "docs/reference/transfers.md#throttling"
+        )
+    );
     public static readonly StatusKind ProgramReplaced = Define(
         "program_replaced",
         Error,

@@ -3,6 +3,9 @@ namespace BleepStore.Common;
 /// <summary>How long a kind of transfer waits for another server.</summary>
 internal sealed record TransferLimits
 {
+    /// <summary>A request that waits longer for its turn is signed and queued again, because a signature expires.</summary>
+    public static readonly TimeSpan MaxTurnWait = TimeSpan.FromMinutes(5);
+
     /// <summary>For work on which an S3 client waits.</summary>
     public static readonly TransferLimits Request = new()
     {
@@ -11,6 +14,7 @@ internal sealed record TransferLimits
         Outage = TimeSpan.FromSeconds(40),
         Throttling = TimeSpan.FromMinutes(1),
         Delays = new(TimeSpan.FromMilliseconds(200), TimeSpan.FromSeconds(5), Jitter: 0.5),
+        IsAwaited = true,
     };
 
     /// <summary>For backups, restores and imports. It outlasts an outage of five minutes and a stall, but not a backup's lock.</summary>
@@ -35,6 +39,9 @@ internal sealed record TransferLimits
 
     /// <summary>Replaces <see cref="Outage"/> for a throttled request, because providers throttle while they scale up.</summary>
     public TimeSpan Throttling { get; init; } = TimeSpan.MaxValue;
+
+    /// <summary>True if somebody waits for the request, so that waiting for a turn counts toward <see cref="Throttling"/>.</summary>
+    public bool IsAwaited { get; init; }
 
     public Backoff Delays { get; init; } = new(TimeSpan.FromMilliseconds(200), TimeSpan.FromSeconds(10), Jitter: 0.5);
 

@@ -7,11 +7,15 @@ internal sealed class TransferPolicy(TransferLimits limits, TimeProvider time, A
     private long _responses;
     private bool _isWaiting;
     private volatile bool _hasGivenUp;
+    private volatile bool _wasThrottled;
 
     public TransferLimits Limits => limits;
 
     /// <summary>Grows whenever the server shows that it is available.</summary>
     public long Responses => Interlocked.Read(ref _responses);
+
+    /// <summary>True once the server has responded or asked for fewer requests, which shows that its address is right.</summary>
+    public bool HasContact => _wasThrottled || Responses > 0;
 
     /// <summary>True if an outage has outlasted the limit and continues. Other requests do not wait for it again.</summary>
     public bool HasGivenUp => _hasGivenUp;
@@ -32,6 +36,7 @@ internal sealed class TransferPolicy(TransferLimits limits, TimeProvider time, A
         {
             try
             {
+                using var scope = RequestScope.Begin(retry: retry);
                 var result = await attempt(retry);
                 OnResponse();
                 return result;
@@ -53,6 +58,9 @@ internal sealed class TransferPolicy(TransferLimits limits, TimeProvider time, A
         _hasGivenUp = false;
         EndWait();
     }
+
+    /// <summary>Records that the server has asked for fewer requests.</summary>
+    public void OnThrottled() => _wasThrottled = true;
 
     /// <summary>Ends the report of an outage, because data is moving or the request has ended.</summary>
     public void EndWait()
@@ -87,6 +95,6 @@ internal enum TransferFault
     /// <summary>The connection failed or stalled, or the server is unavailable.</summary>
     Unavailable,
 
-    /// <summary>The server asked for fewer requests.</summary>
+    /// <summary>The server asked for fewer requests, or answered with a plain 503.</summary>
     Throttled,
 }

@@ -6,15 +6,50 @@ internal sealed class TransferRetry(TransferPolicy policy, TransferLimits limits
     private const int AttemptsWithoutContact = 3;
     private const int AttemptsWhileOthersSucceed = 12;
 
+    // A plain 503 comes from a proxy that throttles, or from one that has no server at this address.
+    private static readonly TimeSpan ThrottlingWithoutContact = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan QuietThrottling = TimeSpan.FromSeconds(10);
+
     private long _idleSince = time.GetTimestamp();
     private long _responses = policy.Responses;
     private volatile bool _hasProgressed;
     private TimeSpan _waited;
     private int _errors;
     private int _loneFailures;
+    private long? _accepted;
 
     /// <summary>The number of failed attempts since the start or the last <see cref="Reset"/>.</summary>
     public int Failures { get; private set; }
+
+    public RequestPriority Priority { get; set; } = RequestPriority.Background;
+
+    /// <summary>Throws unless a change that has waited for its turn may still be sent. Null if it needs no check.</summary>
+    public Func<CancellationToken, Task>? Check { get; set; }
+
+    /// <summary>Set if the server has throttled the current attempt.</summary>
+    public Rejection? Rejection { get; set; }
+
+    /// <summary>Replaces the time for which an attempt waits for its turn.</summary>
+    public TimeSpan? TurnLimit { get; set; }
+
+    public TimeSpan MaxTurnWait =>
+        TurnLimit
+        ?? (
+            limits.IsAwaited
+                ? TimeSpan.FromTicks(Math.Max(0, (limits.Throttling - _waited).Ticks))
+                : TransferLimits.MaxTurnWait
+        );
+
+    /// <summary>Records that the attempt has waited for its turn. Background work may wait for as long as the server accepts other requests.</summary>
+    public void OnWaited(bool hasQueueMoved)
+    {
+        if (limits.IsAwaited || !hasQueueMoved)
+        {
+            _waited += time.GetElapsedTime(Volatile.Read(ref _idleSince));
+        }
+
+        Volatile.Write(ref _idleSince, time.GetTimestamp());
+    }
 
     /// <summary>Records that the attempt is moving data, so that its duration is not taken for an outage. Thread-safe.</summary>
     public void OnProgress()
@@ -36,13 +71,15 @@ internal sealed class TransferRetry(TransferPolicy policy, TransferLimits limits
     /// <summary>Counts a failure and waits until the next attempt is due. Returns false at once if there must be none.</summary>
     public async ValueTask<bool> WaitAsync(TransferFault fault, Exception cause, CancellationToken cancellationToken)
     {
+        var rejection = Rejection;
+        Rejection = null;
         Failures++;
         _waited += time.GetElapsedTime(Volatile.Read(ref _idleSince));
         var canRetry = fault switch
         {
             TransferFault.Failed => ++_errors < limits.Attempts && _waited < limits.Outage,
             TransferFault.Unavailable => CanWait(cause, limits.Outage),
-            TransferFault.Throttled => _waited < limits.Throttling,
+            TransferFault.Throttled => CanWaitForThrottling(cause, rejection),
             _ => false,
         };
         if (!canRetry)
@@ -51,8 +88,10 @@ internal sealed class TransferRetry(TransferPolicy policy, TransferLimits limits
         }
 
         _responses = policy.Responses;
+        _accepted = rejection?.Accepted;
         var step = limits.RetriesAtOnce ? Failures - 1 : Failures;
         var delay = step == 0 ? TimeSpan.Zero : limits.Delays.DelayAfter(step);
+        delay = rejection?.RetryAfter > delay ? rejection.RetryAfter : delay;
         var start = time.GetTimestamp();
         await Task.Delay(delay, time, cancellationToken);
         _waited += time.GetElapsedTime(start);
@@ -61,9 +100,43 @@ internal sealed class TransferRetry(TransferPolicy policy, TransferLimits limits
         return true;
     }
 
+    private bool CanWaitForThrottling(Exception cause, Rejection? rejection)
+    {
+        if (rejection is { IsExplicit: true })
+        {
+            policy.OnThrottled();
+        }
+
+        if (limits.RequiresContact && !policy.HasContact)
+        {
+            return _waited + (rejection?.RetryAfter ?? TimeSpan.Zero) < ThrottlingWithoutContact;
+        }
+
+        var hasTime = _waited + (rejection?.RetryAfter ?? TimeSpan.Zero) < limits.Throttling;
+        if (policy.Responses != _responses || rejection?.Accepted > _accepted)
+        {
+            // The server accepts other requests, so it may be unable to read this object.
+            var mayBeObject = rejection is not { MayConcernObject: false };
+            return hasTime && (!mayBeObject || ++_loneFailures < AttemptsWhileOthersSucceed);
+        }
+
+        if (limits.RequiresContact && (!hasTime || policy.HasGivenUp))
+        {
+            policy.GiveUp();
+            return false;
+        }
+
+        if (hasTime && _waited >= QuietThrottling)
+        {
+            policy.OnOutage(cause);
+        }
+
+        return hasTime;
+    }
+
     private bool CanWait(Exception cause, TimeSpan limit)
     {
-        if (limits.RequiresContact && policy.Responses == 0)
+        if (limits.RequiresContact && !policy.HasContact)
         {
             return Failures < AttemptsWithoutContact && _waited < limits.Stall;
         }

@@ -15,7 +15,7 @@ internal interface IOwnerFile
     /// <summary>Replaces the file atomically and durably.</summary>
     ValueTask WriteAsync(byte[] content, CancellationToken cancellationToken);
 
-    /// <summary>Sets the check that must pass before the storage repeats a failed deletion. A disk repeats none.</summary>
+    /// <summary>Sets the check that must pass before the storage sends a deletion that has failed or waited. A disk needs none.</summary>
     void GuardRetries(Func<CancellationToken, ValueTask<bool>> isOwned) { }
 
     /// <summary>True if the last read found the disk out of place, so that its result says nothing about the owner.</summary>

@@ -73,6 +73,7 @@ internal static class TransferRegistration
         services.AddSingleton<LocalReplicas>();
         services.AddSingleton<ReplicationVerifier>();
         services.AddSingleton<ReplicationSkip>();
+        services.AddSingleton<TargetThrottling>();
         services.AddSingleton<ReplicaDestinations>();
         services.AddSingleton<IDestinationValidator>(provider => provider.GetRequiredService<ReplicaDestinations>());
         services.AddSingleton<RewindWriter>();

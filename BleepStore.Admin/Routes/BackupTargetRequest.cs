@@ -1,3 +1,4 @@
+using BleepStore.Common;
 using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Admin.Routes;
@@ -33,8 +34,11 @@ internal abstract record BackupTargetRequest
                 AdminResponse.BadRequest("target must be the absolute path of a folder, or s3://BUCKET/PREFIX.")
             );
 
-    public S3Access ResolveAccess(bool useManagedIdentity, IReadOnlyDictionary<string, string> environment) =>
-        AccessKey is null
+    public S3Access ResolveAccess(bool useManagedIdentity, IReadOnlyDictionary<string, string> environment)
+    {
+        var access = AccessKey is null
             ? S3Access.Read(EndpointUrl, Region, useManagedIdentity, environment)
             : new S3Access(EndpointUrl, Region, AccessKey, SecretKey, SessionToken);
+        return access with { Trust = CaBundle.Read(environment, isServer: true) };
+    }
 }

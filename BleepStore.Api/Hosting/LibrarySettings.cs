@@ -69,7 +69,15 @@ internal static class LibrarySettings
 
         IBackupTarget OpenTarget() =>
             BackupLocations.OpenTarget(options.Backup.Target ?? "", options, environment.Variables, () =>
-                S3Access.Read(endpointUrl: null, region: null, options.Backup.UseManagedIdentity, environment.Variables)
+                S3Access.Read(
+                    endpointUrl: null,
+                    region: null,
+                    options.Backup.UseManagedIdentity,
+                    environment.Variables
+                ) with
+                {
+                    Trust = environment.CaBundle,
+                }
             );
     }
 

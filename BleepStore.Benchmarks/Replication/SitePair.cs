@@ -36,6 +36,17 @@ internal sealed class SitePair(ScaleServer source, ScaleServer destination)
     {
         var source = await deployment.StartSingleAsync(cancellationToken);
         var destination = await deployment.StartSingleAsync(cancellationToken);
+        return await LinkAsync(source, destination, destination.Endpoint.Url, cancellationToken);
+    }
+
+    /// <summary>Makes one BleepStore server replicate to another, which it reaches at <paramref name="url"/>.</summary>
+    public static async Task<SitePair> LinkAsync(
+        ScaleServer source,
+        ScaleServer destination,
+        Uri url,
+        CancellationToken cancellationToken
+    )
+    {
         EnableVersioning(source);
         EnableVersioning(destination);
         var remote = destination.Endpoint;
@@ -44,7 +55,7 @@ internal sealed class SitePair(ScaleServer source, ScaleServer destination)
             new Uri("/admin/replication/targets/away", UriKind.Relative),
             new
             {
-                url = remote.Url,
+                url,
                 access_key = remote.AccessKey,
                 secret_key = remote.SecretKey,
             },

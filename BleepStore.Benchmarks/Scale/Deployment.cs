@@ -33,6 +33,8 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
     public const int PoolDisks = 6;
     public const int PoolParity = 2;
 
+    public static readonly string RootKey = new('5', 64);
+
     private const string AccessKey = "bleepstore";
     private const string SecretKey = "scale-benchmark-secret";
     private const string Region = "us-east-1";
@@ -346,7 +348,7 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
         {
             ["TMPDIR"] = home,
             ["AWS_EC2_METADATA_DISABLED"] = "true",
-            ["BLEEPSTORE_ROOT_KEY"] = new string('5', 64),
+            ["BLEEPSTORE_ROOT_KEY"] = RootKey,
         };
         if (TrustedCertificateFile is not null)
         {

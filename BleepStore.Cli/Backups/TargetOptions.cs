@@ -135,6 +135,11 @@ internal sealed class TargetOptions(CommandBuilder cli)
             );
         }
 
+        if (BackupTargets.IsS3(target))
+        {
+            cli.WarnAboutCaBundle();
+        }
+
         var endpoint = Find(parsed, Endpoint);
         var region = Find(parsed, Region);
         return new BackupArguments(

@@ -122,7 +122,10 @@ internal sealed class ImportCommand(CommandBuilder cli)
 
         using var driveHandler = drives is null ? null : new DriveHandler(drives);
         using var signals = new StopSignals(cancellationToken);
-        using var sourceHandler = new TransferHandler(TimeProvider.System);
+        using var sourceHandler = new TransferHandler(
+            TimeProvider.System,
+            CaBundle.Read(cli.Environment, isServer: false).AddTo
+        );
         using var targetHandler = store.CreateS3Handler(TextWriter.Null);
         using var source = driveHandler is null
             ? Connect(parsed, sourceHandler)
@@ -303,6 +306,7 @@ internal sealed class ImportCommand(CommandBuilder cli)
 
     private S3Endpoint Connect(ParseResult parsed, HttpMessageHandler handler)
     {
+        cli.WarnAboutCaBundle();
         try
         {
             var access = S3Access.Read(

@@ -7,6 +7,8 @@ namespace BleepStore.Maintenance.Tiering;
 /// <summary>Replaces the token of a tier that this metadata owns, and remembers whether that works. Calls must not overlap.</summary>
 internal sealed class TierRenewal(ITierLocation location, StorageOwnership ownership, TimeProvider time)
 {
+    private const int ToleratedThrottles = 4;
+
     private static readonly TimeSpan AfterWrites = TimeSpan.FromSeconds(5);
 
     // An exact copy of the metadata passes as the owner until the next renewal. A local tier gets this one only before a deletion, so that
@@ -27,11 +29,12 @@ internal sealed class TierRenewal(ITierLocation location, StorageOwnership owner
     /// <summary>True if the latest renewal has not reached the tier, so that an exact copy of the metadata may pass as the owner too.</summary>
     public bool IsBehind => _failures > 0 || !ownership.Turns.IsSettled;
 
-    /// <summary>Why the tier rejects writes. A single transient failure does not count.</summary>
+    /// <summary>Why the tier rejects writes. A single transient failure does not count, nor do a few throttled attempts.</summary>
     public Exception? Rejection =>
         _error switch
         {
             StorageFullException or StorageUnavailableException { IsPermanent: true } => _error,
+            StorageUnavailableException { IsThrottled: true } when _failures <= ToleratedThrottles => null,
             StorageUnavailableException when _failures > 1 => _error,
             _ => null,
         };

@@ -24,6 +24,9 @@ internal sealed record HostEnvironmentValues
     /// <summary>Null if the configuration cannot be read again. The server then has no restart check.</summary>
     public RestartInputs? Restart { get; init; }
 
+    /// <summary>The additional CA certificates for S3 endpoints.</summary>
+    public CaBundle CaBundle => CaBundle.Read(Variables, isServer: Jobs is not null || Restart is not null);
+
     public ICrashPoints CrashPoints { get; init; } = NoCrashPoints.Instance;
 
     /// <summary>Ends the process when the server must not continue, for example after its removal from the cluster.</summary>

@@ -202,6 +202,8 @@ internal abstract class StorageFactory : IAsyncDisposable
             ),
             _ => new S3Access(options.EndpointUrl, options.Region, options.AccessKeyId, options.SecretAccessKey),
         };
+        access = access with { Trust = environment.CaBundle };
+
         // Get credentials now, so that startup can tell an authentication failure from an outage.
         await access.GetCredentials("S3").GetCredentialsAsync().WaitAsync(cancellationToken);
         // Disable the SDK's timeouts and retries, because GatewayObjectStorage applies its own.

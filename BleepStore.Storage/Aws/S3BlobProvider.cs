@@ -25,6 +25,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
     // The page size for listing versions. It is limited because each version may need a separate HEAD request.
     private const int VersionsPerPage = 500;
     private const int MaxConcurrentRequests = 32;
+    private const int LookupAttempts = 8;
 
     private readonly S3WriteConditions _conditions = new(client, bucket);
 
@@ -192,7 +193,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
                             name,
                             BlobId.TryParse(name.Name, out _)
                                 ? new ProviderObject(item.Size ?? 0)
-                                : await FindAsync(name, token)
+                                : await LookUpAsync(name, token)
                         )
                     );
                 }
@@ -284,7 +285,10 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
     private static FaultKind KindOf(AmazonS3Exception e) =>
         e.ErrorCode switch
         {
+            "AccessDenied" when e.StatusCode == HttpStatusCode.OK => FaultKind.Rejected,
             "NoSuchBucket" => FaultKind.Rejected,
+            "NoSuchKey" or "NoSuchUpload" when e.StatusCode == HttpStatusCode.OK => FaultKind.NotFound,
+            "PreconditionFailed" when e.StatusCode == HttpStatusCode.OK => FaultKind.Exists,
             "InvalidObjectState" => FaultKind.Archived,
             "SlowDown" or "Throttling" or "ThrottlingException" or "RequestLimitExceeded" or "TooManyRequests" =>
                 FaultKind.Throttled,
@@ -313,11 +317,24 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
                 HttpStatusCode.RequestTimeout
                 or >= HttpStatusCode.InternalServerError
                 and not HttpStatusCode.NotImplemented => FaultKind.Transient,
+                // A completion or a copy sends its status first, and reports a later failure in the body.
+                HttpStatusCode.OK => FaultKind.Transient,
                 // No response was received.
                 < HttpStatusCode.Continue => FaultKind.Transient,
                 _ => FaultKind.Rejected,
             },
         };
+
+    // A page needs hundreds of lookups, so it would never finish if one throttled lookup repeated all of them.
+    private Task<ProviderObject> LookUpAsync(ObjectName name, CancellationToken cancellationToken)
+    {
+        var limits = TransferLimits.Background with { Attempts = LookupAttempts };
+        return new TransferPolicy(limits, TimeProvider.System).RunAsync(
+            _ => FindAsync(name, cancellationToken),
+            e => Classify(e).Kind == FaultKind.Throttled ? TransferFault.Failed : TransferFault.Permanent,
+            cancellationToken
+        );
+    }
 
     private S3StorageClass? ClassOf(NewObject target) =>
         Classes is null ? null : S3StorageClass.FindValue(Classes.Of(target));

@@ -9,7 +9,7 @@ namespace BleepStore.Storage.Azure;
 public static class AzureObjectStorage
 {
     private static readonly HttpClientTransport Transport = new(
-        BufferingHandler.CreateClient(Timeout.InfiniteTimeSpan)
+        BufferingHandler.CreateStorageClient(Timeout.InfiniteTimeSpan, trust: null)
     );
 
     /// <summary>Opens the backend and reads <c>store.json</c>, which identifies the store that owns the blobs.</summary>

@@ -67,6 +67,11 @@ public sealed class GatewayObjectStorage : IObjectStorage
 
     internal IOwnerFile OwnerFile => _ownerFile;
 
+    /// <summary>Returns the finding about a provider that keeps throttling, or null.</summary>
+    /// <param name="owner">Whose provider it is, such as "tier cold".</param>
+    internal StatusFinding? FindThrottling(string owner) =>
+        _calls.History.FindThrottling($"The provider of {owner}, {_provider.Location},");
+
     /// <summary>Opens the backend and reads <c>store.json</c>. Takes ownership of the provider.</summary>
     /// <exception cref="StorageUnavailableException">The provider is unreachable or rejected the request.</exception>
     /// <exception cref="InvalidDataException">
@@ -302,12 +307,22 @@ public sealed class GatewayObjectStorage : IObjectStorage
     }
 
     /// <inheritdoc/>
-    public async ValueTask CheckHealthAsync(CancellationToken cancellationToken) =>
-        await _calls.RunAsync(
-            token => _provider.FindAsync(ProviderIdentityFile.Name, token),
-            cancellationToken,
-            attempts: 1
-        );
+    public async ValueTask CheckHealthAsync(CancellationToken cancellationToken)
+    {
+        using var scope = RequestScope.Begin(priority: RequestPriority.Control);
+        try
+        {
+            await _calls.RunAsync(
+                token => _provider.FindAsync(ProviderIdentityFile.Name, token),
+                cancellationToken,
+                attempts: 1
+            );
+        }
+        catch (StorageUnavailableException e) when (e.IsThrottled && _calls.History.IsAccepting)
+        {
+            // Clients' requests are retried, so they still succeed.
+        }
+    }
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _provider.DisposeAsync();

@@ -9,6 +9,9 @@ internal sealed class ProviderCalls
     private const int AttemptsInParallel = 2;
     private const string TimedOut = "the request timed out";
 
+    // A request that is sent once has a caller that cannot wait, or a token that may become outdated.
+    private static readonly TimeSpan SingleAttemptWait = TimeSpan.FromSeconds(1);
+
     private readonly IBlobProvider _provider;
     private readonly TimeProvider _time;
     private readonly SemaphoreSlim _retries;
@@ -20,6 +23,7 @@ internal sealed class ProviderCalls
     public ProviderCalls(IBlobProvider provider, ProviderTimeouts timeouts, TimeProvider time)
     {
         Timeouts = timeouts;
+        History = new ThrottleHistory(time);
         _provider = provider;
         _time = time;
         _retries = new SemaphoreSlim(1);
@@ -32,6 +36,7 @@ internal sealed class ProviderCalls
     private ProviderCalls(ProviderCalls shared, BackgroundCopy copy, bool isOpening)
     {
         Timeouts = shared.Timeouts;
+        History = shared.History;
         _provider = shared._provider;
         _time = shared._time;
         _retries = shared._retries;
@@ -49,6 +54,8 @@ internal sealed class ProviderCalls
     }
 
     public ProviderTimeouts Timeouts { get; }
+
+    public ThrottleHistory History { get; }
 
     /// <summary>The copy that the current flow belongs to. Null for a client's request, and for a local provider.</summary>
     public BackgroundCopy? Copy => Timeouts.IsMonitored ? BackgroundCopy.Current : null;
@@ -71,7 +78,7 @@ internal sealed class ProviderCalls
     /// <param name="body">The request body, which is rewound for each attempt.</param>
     /// <param name="limit">The idle timeout, or null for the default.</param>
     /// <param name="attempts">The maximum number of attempts, or null for the default.</param>
-    /// <param name="mayRetry">Asked just before each repetition.</param>
+    /// <param name="mayRetry">Asked just before each repetition, and after a wait for a turn.</param>
     /// <exception cref="ProviderFaultException">The object is missing, already exists, or does not contain the range.</exception>
     /// <exception cref="StorageUnavailableException">The provider is unavailable or rejected the request.</exception>
     /// <exception cref="StorageFullException">The provider is out of space.</exception>
@@ -85,6 +92,10 @@ internal sealed class ProviderCalls
     )
     {
         var retry = BeginRetry();
+        var isClients = BackgroundCopy.Current is null && JobState.Current is null;
+        retry.Priority = isClients ? RequestPriority.Client : RequestPriority.Background;
+        retry.TurnLimit = attempts == 1 ? SingleAttemptWait : null;
+        retry.Check = mayRetry is null ? null : token => RequireAsync(mayRetry, token);
         using var turn = new RetryTurn(_retries);
         for (var attempt = 1; ; attempt++)
         {
@@ -107,21 +118,23 @@ internal sealed class ProviderCalls
             }
 
             var isSilent = false;
+            var priority = retry.Priority;
             try
             {
+                using var scope = RequestScope.Begin(stall, retry);
+                priority = scope.Priority;
                 var response = SendAsync(request, body, stall.Token);
                 isSilent = await CancelIfSilentAsync(response, stall, body);
-                return await response;
+                var result = await response;
+                History.OnAccepted();
+                return result;
             }
             catch (Exception e)
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                var fault = stall.HasExpired ? new(FaultKind.Transient, TimedOut) : _provider.Classify(e);
-                if (fault.Kind != FaultKind.Transient)
-                {
-                    _monitor?.OnResponse();
-                }
-
+                var fault = stall.HasExpired ? new(FaultKind.Transient, TimedOut) : Classify(e, retry);
+                var isGeneral = retry.Rejection is { MayConcernObject: false } || priority == RequestPriority.Control;
+                Record(fault.Kind, isGeneral);
                 if (
                     isSilent
                     || attempt >= attempts
@@ -129,6 +142,11 @@ internal sealed class ProviderCalls
                     || (mayRetry is not null && !await mayRetry(cancellationToken))
                 )
                 {
+                    if (fault.Kind == FaultKind.Throttled && priority == RequestPriority.Client && attempts is null)
+                    {
+                        History.OnClientFailed(isGeneral);
+                    }
+
                     throw ToException(fault, attempt, e);
                 }
             }
@@ -209,7 +227,11 @@ internal sealed class ProviderCalls
         _copy?.OnInterrupted();
 
         // While the provider responds to other requests, one blob that always fails must not hold up the job.
-        if (_copy is not null && await ProbeAsync(cancellationToken) is FaultKind.Transient or FaultKind.Throttled)
+        if (
+            _copy is not null
+            && retry.Rejection is not { IsGeneral: true, IsAccepting: true }
+            && await ProbeAsync(cancellationToken) is FaultKind.Transient or FaultKind.Throttled
+        )
         {
             fault = TransferFault.Unavailable;
             ReportOutage(cause is OperationCanceledException ? TimedOut : _provider.Classify(cause).Message);
@@ -294,6 +316,41 @@ internal sealed class ProviderCalls
             },
         };
 
+    private static async Task RequireAsync(
+        Func<CancellationToken, Task<bool>> isOwned,
+        CancellationToken cancellationToken
+    )
+    {
+        if (!await isOwned(cancellationToken))
+        {
+            throw new IOException("the request waited for its turn, and the ownership could not be confirmed again");
+        }
+    }
+
+    // The SDKs report a proxy's error page, and a missed turn, in different ways.
+    private ProviderFault Classify(Exception error, TransferRetry retry)
+    {
+        var fault = _provider.Classify(error);
+        return retry.Rejection is null ? fault : fault with { Kind = FaultKind.Throttled };
+    }
+
+    private void Record(FaultKind kind, bool isGeneral)
+    {
+        if (kind != FaultKind.Transient)
+        {
+            _monitor?.OnResponse();
+        }
+
+        if (kind is FaultKind.Transient or FaultKind.Throttled or FaultKind.Rejected)
+        {
+            History.OnFailed(isThrottled: kind == FaultKind.Throttled && isGeneral);
+        }
+        else
+        {
+            History.OnAccepted();
+        }
+    }
+
     private void OnSent()
     {
         _policy.EndWait();
@@ -307,6 +364,9 @@ internal sealed class ProviderCalls
     private async Task<FaultKind?> ProbeAsync(CancellationToken cancellationToken)
     {
         using var limit = new StallTimer(Timeouts.Requests.Stall, _time, cancellationToken);
+        var retry = BeginRetry();
+        retry.TurnLimit = SingleAttemptWait;
+        using var scope = RequestScope.Begin(limit, retry, RequestPriority.Control);
         try
         {
             await _provider.FindAsync(IOwnerFile.Name, limit.Token);
@@ -314,7 +374,7 @@ internal sealed class ProviderCalls
         }
         catch (Exception e)
         {
-            return limit.Token.IsCancellationRequested ? FaultKind.Transient : _provider.Classify(e).Kind;
+            return limit.Token.IsCancellationRequested ? FaultKind.Transient : Classify(e, retry).Kind;
         }
     }
 

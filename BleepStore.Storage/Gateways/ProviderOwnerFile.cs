@@ -30,11 +30,15 @@ internal sealed class ProviderOwnerFile(IBlobProvider provider, ProviderCalls ca
         }
     }
 
-    public async ValueTask<byte[]?> ReadAsync(CancellationToken cancellationToken) =>
-        await calls.ReadSmallObjectAsync(IOwnerFile.Name, IOwnerFile.MaximumBytes, cancellationToken);
+    public async ValueTask<byte[]?> ReadAsync(CancellationToken cancellationToken)
+    {
+        using var scope = RequestScope.Begin(priority: RequestPriority.Control);
+        return await calls.ReadSmallObjectAsync(IOwnerFile.Name, IOwnerFile.MaximumBytes, cancellationToken);
+    }
 
     public async ValueTask WriteAsync(byte[] content, CancellationToken cancellationToken)
     {
+        using var scope = RequestScope.Begin(priority: RequestPriority.Control);
         using var part = Part.Of(content);
         var target = new NewObject(IOwnerFile.Name, MustBeNew: false);
         var previous = _lastVersion;

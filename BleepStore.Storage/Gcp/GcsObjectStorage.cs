@@ -76,9 +76,13 @@ public static class GcsObjectStorage
 
     private sealed class TransferClientFactory : HttpClientFactory
     {
+#pragma warning disable CA2000 // The outer handler disposes the inner one.
         protected override HttpMessageHandler CreateHandler(CreateHttpClientArgs args) =>
-            new TransferHandler(TimeProvider.System, static handler =>
-                handler.AutomaticDecompression = DecompressionMethods.GZip
+            new ThrottleHandler(
+                new TransferHandler(TimeProvider.System, static handler =>
+                    handler.AutomaticDecompression = DecompressionMethods.GZip
+                )
             );
+#pragma warning restore CA2000
     }
 }

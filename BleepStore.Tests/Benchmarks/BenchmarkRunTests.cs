@@ -255,6 +255,19 @@ public sealed class BenchmarkRunTests
     }
 
     [Fact]
+    [Part(Parts.LongClusters)]
+    public async Task The_throttling_benchmark_prints_each_transfer_beside_its_target()
+    {
+        var result = await ToolProcess.RunAsync(
+            Command("throttling", "--objects", "5", "--backup-size", "4MiB", "--rate", "50"),
+            Token
+        );
+
+        result.ExitCode.ShouldBe(0, result.Describe());
+        result.StandardOutput.Split('\n').Count(line => line.Contains('≥', StringComparison.Ordinal)).ShouldBe(6);
+    }
+
+    [Fact]
     public async Task The_peer_comparison_names_a_missing_program()
     {
         using var directory = new TemporaryDirectory();

@@ -133,7 +133,11 @@ internal sealed class RemoteSettings(SettingsResponse server)
             {
                 Path = "/minio/admin/v3/get-bucket-quota",
             };
-            var quota = JsonNode.Parse(await bucket.Endpoint.ReadAsync(call, cancellationToken)) as JsonObject;
+            var text = await bucket.Endpoint.Line.RunWhileThrottledAsync(
+                () => bucket.Endpoint.ReadAsync(call, cancellationToken),
+                cancellationToken
+            );
+            var quota = JsonNode.Parse(text) as JsonObject;
             Documents[ImportedSetting.Quota] = new[] { quota?["size"], quota?["quota"] }
                 .Select(value => value?.ToJsonString())
                 .FirstOrDefault(bytes => bytes is not (null or "0"));

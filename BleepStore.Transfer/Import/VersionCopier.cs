@@ -200,10 +200,7 @@ internal sealed class VersionCopier(
             : await DownloadAsync(plan.Source, partNumber: null, range: null, cancellationToken);
         await using (body)
         {
-            var (request, losses) = await SourceException.WrapAsync(
-                () => DescribeAsync(plan, headers, cancellationToken),
-                cancellationToken
-            );
+            var (request, losses) = await SourceException.WrapAsync(DescribeOpenAsync, cancellationToken);
             request =
                 request.Version.Checksum?.Type == (int)ChecksumType.Composite
                     ? WithoutChecksum(request, losses)
@@ -228,6 +225,13 @@ internal sealed class VersionCopier(
             }
 
             return [.. losses, .. stored.Losses];
+        }
+
+        async Task<(VersionRequest Request, List<string> Losses)> DescribeOpenAsync()
+        {
+            var open = plan.Source.Size > ThrottleHandler.BufferedBytes ? body as ResumableDownload : null;
+            using var scope = RequestScope.BeginBesideDownload(open is null ? null : open.Disconnect);
+            return await DescribeAsync(plan, headers, cancellationToken);
         }
     }
 

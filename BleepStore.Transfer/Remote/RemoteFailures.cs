@@ -38,7 +38,10 @@ internal static class RemoteFailures
         e switch
         {
             OperationCanceledException => "A request timed out.",
-            HttpRequestException { InnerException: IOException inner } => inner.Message,
+            HttpRequestException { InnerException: IOException or UntrustedCertificateException } =>
+                e.InnerException!.Message,
+            HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } =>
+                $"The TLS handshake failed: {e.GetBaseException().Message.TrimEnd('.')}. Check that the port serves HTTPS.",
             XmlException or JsonException or FormatException or OverflowException =>
                 $"A response is malformed. {e.Message}",
             _ => e.Message,
@@ -53,6 +56,7 @@ internal static class RemoteFailures
                 error.ErrorCode
             ),
             AmazonServiceException or AmazonClientException when e.InnerException is { } cause => Classify(cause),
+            MissedTurnException => TransferFault.Throttled,
 
             // A reset during the handshake says nothing about the certificate.
             HttpRequestException
@@ -65,15 +69,19 @@ internal static class RemoteFailures
             _ => TransferFault.Permanent,
         };
 
-    // Throttling counts as an outage, because MinIO answers in the same way for an object that it cannot read.
     private static TransferFault Classify(HttpStatusCode status, string? code) =>
         (int)status switch
         {
-            408 or 429 or 502 or 503 or 504 => TransferFault.Unavailable,
+            429 or 503 => TransferFault.Throttled,
+            _ when code is "SlowDown" => TransferFault.Throttled,
+            408 or 502 or 504 => TransferFault.Unavailable,
 
             // Cloudflare reports an unreachable origin or tunnel with these.
             (>= 520 and <= 524) or 530 => TransferFault.Unavailable,
             500 => TransferFault.Failed,
+
+            // A completion sends its status first, and reports a later failure in the body.
+            200 when code is not ("AccessDenied" or "NoSuchUpload") => TransferFault.Failed,
             _ when code is "RequestTimeout" or "IncompleteBody" or "InternalError" => TransferFault.Failed,
             _ => TransferFault.Permanent,
         };

@@ -100,6 +100,9 @@ internal sealed class ResumableDownload(
         }
     }
 
+    /// <summary>Closes the connection. The next read requests the rest. Do not call it during a read.</summary>
+    public void Disconnect() => Interlocked.Exchange(ref _content, null)?.Dispose();
+
     protected override void Dispose(bool disposing)
     {
         Disconnect();
@@ -117,6 +120,7 @@ internal sealed class ResumableDownload(
         if (_content is null)
         {
             using var stall = line.StartStallTimer(cancellationToken);
+            using var scope = RequestScope.Begin(stall, _retry);
             var from = _returned is null ? _position : 0;
             var next = await reopen(from, stall.Token);
             _content = next.Content;
@@ -171,11 +175,5 @@ internal sealed class ResumableDownload(
         line.Policy.OnResponse();
         await line.MeterAsync(count, cancellationToken);
         return count;
-    }
-
-    private void Disconnect()
-    {
-        _content?.Dispose();
-        _content = null;
     }
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Xml;
 using System.Xml.Linq;
+using BleepStore.Common;
 
 namespace BleepStore.Transfer.Remote;
 
@@ -48,7 +49,11 @@ internal sealed class S3CallException(string server, HttpStatusCode status, stri
         Status is HttpStatusCode.NotImplemented or HttpStatusCode.MethodNotAllowed
         || Code is "NotImplemented" or "XNotImplemented";
 
-    public bool IsThrottled => Status is HttpStatusCode.ServiceUnavailable or HttpStatusCode.TooManyRequests;
+    /// <summary>Set if the server has throttled the request.</summary>
+    public Rejection? Rejection { get; init; }
+
+    /// <summary>Whether the server has looked at the request and refused it, so that the error says something about the request.</summary>
+    public bool IsRefusal => Status is < HttpStatusCode.InternalServerError and not HttpStatusCode.TooManyRequests;
 }
 
 /// <summary>Parses the XML responses of S3 servers. Ignores XML namespaces, which vary by server, and accepts control characters.</summary>

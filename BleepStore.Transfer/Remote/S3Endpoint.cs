@@ -35,7 +35,6 @@ internal sealed class S3Endpoint(
     // Smaller clock differences are ignored, because the Date header has a resolution of one second and takes time to arrive.
     private static readonly TimeSpan ClockTolerance = TimeSpan.FromSeconds(2);
 
-    private readonly HttpMessageInvoker _client = new(handler, disposeHandler: false);
     private readonly ConcurrentDictionary<string, string> _regions = new(StringComparer.Ordinal);
     private readonly ClientSigner _signer = new(time);
 
@@ -55,6 +54,14 @@ internal sealed class S3Endpoint(
     public TransferLine Line { get; init; } = new(TransferLimits.Command, time);
 
     public string UserAgent { get; init; } = "bleepstore-import";
+
+    /// <summary>Learns when the server throttles. Null if nothing reports that.</summary>
+    public ThrottleHistory? History { get; init; }
+
+#pragma warning disable CA2000 // Disposing the outer handler would dispose the caller's.
+    private HttpMessageInvoker Client =>
+        field ??= new(IsDrives ? handler : new ThrottleHandler(handler), disposeHandler: false);
+#pragma warning restore CA2000
 
     /// <summary>Sends a request once and returns a successful response without reading its body.</summary>
     /// <exception cref="S3CallException">The server returned an error.</exception>
@@ -77,7 +84,13 @@ internal sealed class S3Endpoint(
                 timeout.Pause();
             }
 
-            var response = await _client.SendAsync(request, timeout.Token);
+            using var scope = RequestScope.Begin(timeout);
+            var response = await Client.SendAsync(request, timeout.Token);
+            if (scope.Rejection is { IsGeneral: true })
+            {
+                History?.OnFailed(isThrottled: true);
+            }
+
             if (response.IsSuccessStatusCode)
             {
                 return response;
@@ -105,6 +118,7 @@ internal sealed class S3Endpoint(
                         error?.Text("Message") ?? ""
                     )
                     {
+                        Rejection = scope.Rejection,
                         Software = response.Headers.NonValidated.TryGetValues("Server", out var software)
                             ? software.ToString()
                             : "",
@@ -135,7 +149,7 @@ internal sealed class S3Endpoint(
         return await ReadTextAsync(response, cancellationToken);
     }
 
-    public void Dispose() => _client.Dispose();
+    public void Dispose() => Client.Dispose();
 
     /// <summary>Reads a response body that is a document.</summary>
     public async Task<string> ReadTextAsync(HttpResponseMessage response, CancellationToken cancellationToken)

@@ -78,6 +78,14 @@ internal sealed class TransferLine
     public Task<T> RunAsync<T>(Func<Task<T>> request, CancellationToken cancellationToken) =>
         Policy.RunAsync(_ => WatchAsync(request()), RemoteFailures.Classify, cancellationToken);
 
+    /// <summary>Repeats a request only while the server throttles. The caller handles every other failure.</summary>
+    public Task<T> RunWhileThrottledAsync<T>(Func<Task<T>> request, CancellationToken cancellationToken) =>
+        Policy.RunAsync(
+            _ => request(),
+            e => e is S3CallException { Rejection.IsGeneral: true } ? TransferFault.Throttled : TransferFault.Permanent,
+            cancellationToken
+        );
+
     /// <summary>Waits for an attempt, and reports it if the whole line falls silent, which is long before the attempt times out.</summary>
     public async Task<T> WatchAsync<T>(Task<T> attempt)
     {

@@ -35,6 +35,9 @@ internal sealed partial class TaskSender(
     // The attempts for a task that fails like an outage although the destination passes its probe.
     private const int MaxQuickAttempts = 3;
 
+    // The rejections of one task that need no probe, because the destination accepts other requests. They count as no attempt.
+    private const int MaxThrottledRounds = 10;
+
     private static readonly Backoff OutageDelays = new(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(30));
     private static readonly Backoff RejectionDelays = new(TimeSpan.FromSeconds(2), TimeSpan.FromMinutes(5));
     private static readonly TimeSpan DefaultRecheckDelay = TimeSpan.FromMinutes(1);
@@ -73,6 +76,7 @@ internal sealed partial class TaskSender(
         var generation = Generation;
         var mayExist = isInherited || task.IsRepeat || task.MayExist || task.Attempts > 0;
         DateTimeOffset? recheckAt = null;
+        var throttledRounds = 0;
         for (var quickAttempts = 1; ; mayExist = true)
         {
             var (result, copy) = await context.RetryAsync(
@@ -99,6 +103,17 @@ internal sealed partial class TaskSender(
                     static (_, sent, size) => (sent.Count + 1, sent.Bytes + size),
                     task.Size
                 );
+            }
+
+            if (result.Rejection is { } rejection)
+            {
+                await Task.Delay(rejection.RetryAfter, TimeProvider.System, cancellationToken);
+                if (rejection is { IsGeneral: true, IsAccepting: true } && ++throttledRounds <= MaxThrottledRounds)
+                {
+                    var delay = TransferLimits.Background.Delays.DelayAfter(throttledRounds);
+                    await Task.Delay(delay, TimeProvider.System, cancellationToken);
+                    continue;
+                }
             }
 
             if (result.Outcome == DeliveryOutcome.Outage && !await gate.ProbeAsync(cancellationToken))

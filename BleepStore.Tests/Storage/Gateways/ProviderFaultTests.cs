@@ -127,7 +127,6 @@ public abstract class ProviderFaultTests : IAsyncLifetime
             async () => await _storage.DeleteAsync(blob, Token),
             async () => await _storage.CopyAsync(blob, 0, blob.Length, new BlobAddress("b", "k", _ids.Next()), Token),
             CountAsync,
-            async () => await _storage.CheckHealthAsync(Token),
         ];
         foreach (var call in calls)
         {
@@ -135,7 +134,12 @@ public abstract class ProviderFaultTests : IAsyncLifetime
             refusal.IsThrottled.ShouldBe(isThrottled, refusal.ToString());
         }
 
+        var check = _storage.CheckHealthAsync(Token).AsTask();
+        await (isThrottled ? check : Should.ThrowAsync<StorageUnavailableException>(check));
+
+        // The next turn can be further away than the short limit above.
         _proxy.Mode = ProviderFaultMode.None;
+        _storage = await GatewayObjectStorage.OpenAsync(_provider, Token, Short);
         await ShouldReadAsync(blob);
         await ShouldReadAsync(await WriteAsync(Large));
         (await CountAsync()).ShouldBe(2);

@@ -79,7 +79,7 @@ public sealed class DownloadTests(ImportFixture fixture) : IClassFixture<ImportF
     }
 
     [Theory]
-    [InlineData(503, true)]
+    [InlineData(502, true)]
     [InlineData(522, true)]
     [InlineData(500, false)]
     [InlineData(403, false)]

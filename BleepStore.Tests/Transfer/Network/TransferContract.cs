@@ -2,7 +2,7 @@ using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Transfer.Network;
 
-/// <summary>What every kind of transfer does on a slow or unreliable line to another S3 server.</summary>
+/// <summary>What every kind of transfer does on a slow or unreliable line to another S3 server, and if that server throttles.</summary>
 public abstract class TransferContract
 {
     private protected const string FarBucket = "far";
@@ -47,6 +47,16 @@ public abstract class TransferContract
         resets.ShouldBe(1);
     }
 
+    [Fact]
+    [Part(Parts.Slow)]
+    public Task It_finishes_with_a_provider_that_limits_requests() =>
+        RunThrottledAsync(provider => provider.LimitRequests(perSecond: 20, burst: 2));
+
+    [Fact]
+    [Part(Parts.Slow)]
+    public Task It_finishes_with_a_provider_that_limits_connections() =>
+        RunThrottledAsync(provider => provider.LimitConnections());
+
     /// <summary>Sets up while the line is healthy. Returns the transfer, which also verifies the data.</summary>
     protected abstract Task<Func<Task>> PrepareAsync(TestServer far, Uri line, byte[] data);
 
@@ -72,10 +82,32 @@ public abstract class TransferContract
         }
         finally
         {
-            while (_owned.TryPop(out var resource))
-                await resource.DisposeAsync();
+            await DisposeOwnedAsync();
         }
 
         long CountBytes() => IsDownload ? line.Down : line.Up;
+    }
+
+    private async Task RunThrottledAsync(Action<ThrottlingProxy> limit)
+    {
+        await using var far = await TestServer.StartAsync(options => options.Set("server.buckets.0", FarBucket));
+        await using var provider = await ThrottlingProxy.StartAsync(far.Endpoint);
+        try
+        {
+            var transfer = await PrepareAsync(far, provider.Url, SeededBytes.Create(9 * MiB, seed: 96));
+            limit(provider);
+            await transfer().WaitAsync(TestTimeout.Limit, Token);
+            provider.Rejected.ShouldBePositive();
+        }
+        finally
+        {
+            await DisposeOwnedAsync();
+        }
+    }
+
+    private async Task DisposeOwnedAsync()
+    {
+        while (_owned.TryPop(out var resource))
+            await resource.DisposeAsync();
     }
 }

@@ -14,7 +14,7 @@ internal interface IBackupTarget : IAsyncDisposable
     /// <summary>Limits and reports the target's traffic.</summary>
     TransferLine Line { get; }
 
-    /// <summary>Sets a check that must pass before a write or deletion follows a failed request, or none for null.</summary>
+    /// <summary>Sets a check that must pass before a write or deletion follows a failed request or a wait for its turn, or none for null.</summary>
     void GuardChanges(Func<CancellationToken, Task>? check) { }
 
     /// <summary>Returns the bucket and key of a file in an S3 target, or null for other targets.</summary>

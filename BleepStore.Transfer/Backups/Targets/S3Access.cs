@@ -2,6 +2,7 @@ using Amazon;
 using Amazon.Runtime;
 using Amazon.Runtime.Internal.Endpoints.StandardLibrary;
 using Amazon.S3;
+using BleepStore.Common;
 using BleepStore.Storage.Aws;
 using BleepStore.Storage.CloudCredentials;
 
@@ -14,6 +15,9 @@ namespace BleepStore.Transfer.Backups.Targets;
 internal sealed record S3Access(string? EndpointUrl, string? Region, AWSCredentials? Credentials)
 {
     private const string DefaultRegion = "us-east-1";
+
+    /// <summary>The additional CA certificates for an S3 endpoint.</summary>
+    public CaBundle Trust { get; init; } = CaBundle.None;
 
     /// <summary>Uses fixed keys.</summary>
     public S3Access(
@@ -42,7 +46,10 @@ internal sealed record S3Access(string? EndpointUrl, string? Region, AWSCredenti
         try
         {
             var aws = new AwsCredentials(region, environment);
-            return new S3Access(endpointUrl ?? aws.FindEndpoint(service), aws.Region, aws.Find(useManagedIdentity));
+            return new S3Access(endpointUrl ?? aws.FindEndpoint(service), aws.Region, aws.Find(useManagedIdentity))
+            {
+                Trust = CaBundle.Read(environment, isServer: false),
+            };
         }
         catch (CloudCredentialsException e)
         {
@@ -102,7 +109,7 @@ internal sealed record S3Access(string? EndpointUrl, string? Region, AWSCredenti
             DefaultConfigurationMode = DefaultConfigurationMode.Standard,
             IgnoreConfiguredEndpointUrls = true,
             Timeout = timeout,
-            HttpClientFactory = new S3HttpClientFactory(timeout),
+            HttpClientFactory = new S3HttpClientFactory(timeout, Trust),
             MaxErrorRetry = retries,
             // The SDK would resend a request after a reset, without the checks that its caller makes before a retry.
             MaxStaleConnectionRetries = retries,

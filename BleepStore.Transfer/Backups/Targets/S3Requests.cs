@@ -3,7 +3,7 @@ using BleepStore.Transfer.Remote;
 
 namespace BleepStore.Transfer.Backups.Targets;
 
-/// <summary>Repeats the requests to an S3 target. Another writer may take the lock during an outage, so a later change checks it first.</summary>
+/// <summary>Repeats the requests to an S3 target. Another writer may take the lock during an outage or a wait, so a later change checks it first.</summary>
 internal sealed class S3Requests(TransferLine line)
 {
     private long _checkedInterruptions;
@@ -27,6 +27,7 @@ internal sealed class S3Requests(TransferLine line)
 
         async Task<T> CheckAndSendAsync(TransferRetry retry)
         {
+            retry.Check = Check;
             var interruptions = line.Interruptions;
             if (
                 Check is { } check
@@ -64,7 +65,8 @@ internal sealed class S3Requests(TransferLine line)
             RemoteFailures.Classify(e) switch
             {
                 _ when e is BackupTargetException => TransferFault.Permanent,
-                TransferFault.Unavailable when !cancellationToken.CanBeCanceled => TransferFault.Failed,
+                TransferFault.Unavailable or TransferFault.Throttled when !cancellationToken.CanBeCanceled =>
+                    TransferFault.Failed,
                 var fault => fault,
             };
     }
@@ -72,6 +74,7 @@ internal sealed class S3Requests(TransferLine line)
     private async Task<T> AttemptAsync<T>(Func<StallTimer, Task<T>> request, CancellationToken cancellationToken)
     {
         using var stall = line.StartStallTimer(cancellationToken);
+        using var scope = RequestScope.Begin(stall);
         return await line.WatchAsync(request(stall));
     }
 }

@@ -176,6 +176,8 @@ internal sealed class S3Target : IBackupTarget
         CancellationToken cancellationToken
     )
     {
+        var isLock = name.StartsWith(BackupLayout.Locks, StringComparison.Ordinal);
+        using var scope = RequestScope.Begin(priority: isLock ? RequestPriority.Control : null);
         try
         {
             return await work();
@@ -194,7 +196,11 @@ internal sealed class S3Target : IBackupTarget
             )
         {
             cancellationToken.ThrowIfCancellationRequested();
-            var reason = e is OperationCanceledException ? RemoteFailures.Describe(e) : (e.InnerException ?? e).Message;
+            var reason = e
+                is OperationCanceledException
+                    or HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError }
+                ? RemoteFailures.Describe(e)
+                : (e.InnerException ?? e).Message;
             throw new BackupTargetException($"{Name}/{name} cannot be {action}: {reason}", e);
         }
     }

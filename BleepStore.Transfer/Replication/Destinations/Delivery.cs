@@ -26,6 +26,7 @@ internal sealed class Delivery
     {
         Attempts = 7,
         RetriesAtOnce = true,
+        Throttling = TimeSpan.FromSeconds(15),
         Delays = TransferLimits.Background.Delays with { First = TimeSpan.FromMilliseconds(100) },
     };
     private static readonly TimeSpan SeaweedRecheck = TimeSpan.FromSeconds(10);
@@ -50,6 +51,7 @@ internal sealed class Delivery
     )
     {
         using var stall = new StallTimer(Limits.Stall, TimeProvider.System, cancellationToken);
+        using var scope = RequestScope.Begin(stall);
         var delivery = new Delivery(stall);
         DeliveryResult result;
         try
@@ -86,7 +88,10 @@ internal sealed class Delivery
                 DeliveryOutcome.Rejected,
                 "The version's data is corrupt."
             ),
-            S3CallException error => FromStatus((int)error.Status, error.Code, error.Message),
+            S3CallException error => FromStatus((int)error.Status, error.Code, error.Message) with
+            {
+                Rejection = error.Rejection,
+            },
             S3Exception { Error: var error } => FromStatus(error.Status, error.Code, $"{error.Code}: {error.Message}"),
             InvalidDataException or RootKeyException => new DeliveryResult(DeliveryOutcome.Rejected, e.Message),
             HttpRequestException
@@ -131,9 +136,13 @@ internal sealed class Delivery
         }
 
         TransferFault ToFault(Exception e) =>
-            IsTransient(e) && (attempts == 1 || IsPatient || (hasData && !IsUnreachable(e)))
-                ? TransferFault.Failed
-                : TransferFault.Permanent;
+            e switch
+            {
+                S3CallException { Rejection.IsGeneral: true } => TransferFault.Throttled,
+                _ when IsTransient(e) && (attempts == 1 || IsPatient || (hasData && !IsUnreachable(e))) =>
+                    TransferFault.Failed,
+                _ => TransferFault.Permanent,
+            };
 
         static bool IsTransient(Exception e) =>
             Classify(e)?.Outcome == DeliveryOutcome.Outage
@@ -146,6 +155,15 @@ internal sealed class Delivery
                     HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError
                 };
     }
+
+    /// <summary>Sends a request again only if the server has stated that it had no effect, because it was throttled.</summary>
+    public Task<T> RepeatIfThrottledAsync<T>(Func<Task<T>> request, TimeProvider time) =>
+        new TransferPolicy(Limits, time).RunAsync(
+            _ => request(),
+            e =>
+                e is S3CallException { Rejection.IsExplicit: true } ? TransferFault.Throttled : TransferFault.Permanent,
+            Token
+        );
 
     /// <summary>Restarts the stall timeout.</summary>
     public void ExpectProgress() => _stall.Restart();
@@ -163,6 +181,7 @@ internal sealed class Delivery
                     or "ConditionalRequestConflict"
                     or "NoSuchUpload"
                     or "InternalError"
+                    or "ServiceUnavailable"
                     or "SlowDown"
                 ? DeliveryOutcome.Outage
                 : DeliveryOutcome.Rejected,

@@ -1,3 +1,4 @@
+using BleepStore.Common;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Protocol;
@@ -119,6 +120,9 @@ internal sealed record DeliveryResult(DeliveryOutcome Outcome, string? Reason = 
 
     /// <summary>True if a request had an unknown outcome, even if it is harmless while the source has the version.</summary>
     public bool MayArriveLate { get; init; }
+
+    /// <summary>Set if the destination has throttled the request.</summary>
+    public Rejection? Rejection { get; init; }
 
     /// <summary>True if the connection broke during a request.</summary>
     public bool WasCutOff { get; init; }

@@ -5,6 +5,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Xml.Linq;
+using BleepStore.Common;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Operations.Replicas;
 using BleepStore.S3.Wire.Protocol;
@@ -81,7 +82,7 @@ internal sealed class PlainS3Client(S3Endpoint endpoint, string bucket, RemoteTa
         var locking = isVersioned ? await FindSettingAsync("object-lock", delivery) : null;
         if (_tags is not { } tags || time.GetElapsedTime(tags.ReadAt) >= TagSupportLifetime)
         {
-            HasTags = await ProbeTagsAsync(delivery);
+            HasTags = await delivery.RetryAsync(() => ProbeTagsAsync(delivery), time);
         }
 
         var features = new PlainS3Features(
@@ -176,10 +177,13 @@ internal sealed class PlainS3Client(S3Endpoint endpoint, string bucket, RemoteTa
     {
         // If the connection closes, HttpClient silently repeats a request that has no content. That would hide the unknown outcome.
         delivery.IsOrderAtRisk = true;
-        var (headers, text) = await SendOnceAsync(
-            body is null && call.Document is null ? call with { Document = [] } : call,
-            body,
-            delivery
+        var once = body is null && call.Document is null ? call with { Document = [] } : call;
+
+        // Leaving a throttled completion to the queue would discard the parts.
+        var (headers, text) = await (
+            call.Method == HttpMethod.Post
+                ? delivery.RepeatIfThrottledAsync(() => SendOnceAsync(once, body, delivery), time)
+                : SendOnceAsync(once, body, delivery)
         );
 
         // CompleteMultipartUpload can report a failure after the status 200.
@@ -378,21 +382,21 @@ internal sealed class PlainS3Client(S3Endpoint endpoint, string bucket, RemoteTa
     // Some servers accept the tagging header and drop it. They reject the subresource even for a missing object.
     private async Task<bool> ProbeTagsAsync(Delivery delivery)
     {
-        using var timeout = new CancellationTokenSource(TagProbeTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, delivery.Token);
+        using var timeout = new StallTimer(TagProbeTimeout, time, delivery.Token);
+        using var scope = RequestScope.Begin(timeout);
         try
         {
             using var response = await endpoint.SendAsync(
                 Call(HttpMethod.Get, ProbeKey, ("tagging", "")),
-                either.Token
+                timeout.Token
             );
             return true;
         }
-        catch (OperationCanceledException) when (timeout.IsCancellationRequested)
+        catch (OperationCanceledException) when (timeout.HasExpired)
         {
             return true;
         }
-        catch (S3CallException e)
+        catch (S3CallException e) when (e.Rejection is not { IsGeneral: true })
         {
             // A real copy settles what this error leaves open.
             return !CopyHeaders.IsUnsupported(e);

@@ -77,7 +77,7 @@ internal sealed class PlainS3Probes(PlainS3Client client)
                 : error.Status == HttpStatusCode.BadRequest ? await TryNameAsync(key, delivery)
                 : null;
         }
-        catch (S3CallException e) when (e.Status < HttpStatusCode.InternalServerError)
+        catch (S3CallException e) when (e.IsRefusal)
         {
             return null;
         }
@@ -170,7 +170,7 @@ internal sealed class PlainS3Probes(PlainS3Client client)
                 );
             }
         }
-        catch (S3CallException e) when (e.IsUnsupported || e.Status < HttpStatusCode.InternalServerError)
+        catch (S3CallException e) when (e.IsUnsupported || e.IsRefusal)
         {
             client.HasTags = !CopyHeaders.IsUnsupported(e);
         }
@@ -253,7 +253,7 @@ internal sealed class PlainS3Probes(PlainS3Client client)
             );
             return false;
         }
-        catch (S3CallException e) when (e.Status < HttpStatusCode.InternalServerError)
+        catch (S3CallException e) when (e.IsRefusal)
         {
             return IsAboutName(e);
         }

@@ -16,7 +16,11 @@ internal sealed class RemoteServer : IDisposable
     private const int MaxCachedBuckets = 1000;
 
     // The queue waits out outages, so a listing or download retries only briefly.
-    private static readonly TransferLimits Limits = TransferLimits.Background with { Outage = TimeSpan.FromSeconds(5) };
+    private static readonly TransferLimits Limits = TransferLimits.Background with
+    {
+        Outage = TimeSpan.FromSeconds(5),
+        Throttling = TimeSpan.FromSeconds(15),
+    };
 
     private readonly ConcurrentDictionary<string, IReplicaBucket> _buckets = new(StringComparer.Ordinal);
     private readonly TransferHandler _handler;
@@ -31,7 +35,8 @@ internal sealed class RemoteServer : IDisposable
         string secretKey,
         SourceVersions sources,
         OpenUploads uploads,
-        TimeProvider time
+        TimeProvider time,
+        ThrottleHistory? history = null
     )
     {
         Document = document;
@@ -58,6 +63,7 @@ internal sealed class RemoteServer : IDisposable
         {
             UserAgent = "bleepstore-replication",
             Line = new TransferLine(Limits, time),
+            History = history,
         };
     }
 
@@ -105,7 +111,10 @@ internal sealed class RemoteServer : IDisposable
             (ReplicaProtocol.Parameter, ReplicaProtocol.Describe),
             ("max-keys", "1")
         );
-        using var response = await _endpoint.SendAsync(call, cancellationToken);
+        using var response = await _endpoint.Line.RunWhileThrottledAsync(
+            () => _endpoint.SendAsync(call, cancellationToken),
+            cancellationToken
+        );
         var headers = new RemoteHeaders(response);
         var text = await _endpoint.ReadTextAsync(response, cancellationToken);
         if (text.StartsWith('{'))

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using BleepStore.Common;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Signatures;
@@ -15,6 +16,7 @@ internal sealed class ReplicaDestinations(
     SourceVersions sources,
     OpenUploads uploads,
     RuleAuthors authors,
+    TargetThrottling throttling,
     TimeProvider time
 ) : IDestinationValidator, IDisposable
 {
@@ -104,6 +106,7 @@ internal sealed class ReplicaDestinations(
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(ValidationTimeout);
+        using var scope = RequestScope.Begin(priority: RequestPriority.Client);
         try
         {
             // Deliveries will run as the stored author, who lacks some attributes of the request.
@@ -138,6 +141,7 @@ internal sealed class ReplicaDestinations(
         if (await targets.FindDocumentAsync(name, cancellationToken) is not { } document)
         {
             _servers.TryRemove(name, out _);
+            throttling.Forget(name);
             return null;
         }
 
@@ -149,6 +153,6 @@ internal sealed class ReplicaDestinations(
         var (target, secretKey) = await targets.OpenAsync(document, cancellationToken);
         return _servers.AddOrUpdate(name, _ => Create(), (_, other) => other.Document == document ? other : Create());
 
-        RemoteServer Create() => new(document, target, secretKey, sources, uploads, time);
+        RemoteServer Create() => new(document, target, secretKey, sources, uploads, time, throttling.Of(name));
     }
 }
