@@ -9,6 +9,9 @@ namespace BleepStore.Metadata.Postgres;
 /// </summary>
 internal static class PostgresSchema
 {
+    // Concurrent CREATE statements fail despite IF NOT EXISTS, which PostgreSQL logs as an error. The lock ends with the batch's transaction.
+    private const string TakeTurn = "SELECT pg_advisory_xact_lock(hashtext('bleepstore schema'))";
+
     private static readonly (string Name, string Columns, string[] Privileges)[] Tables =
     [
         (
@@ -100,8 +103,8 @@ internal static class PostgresSchema
         {
             try
             {
-                await using var command = new NpgsqlCommand(sql, connection);
-                await command.ExecuteNonQueryAsync(cancellationToken);
+                await using var batch = new NpgsqlBatch(connection) { BatchCommands = { new(TakeTurn), new(sql) } };
+                await batch.ExecuteNonQueryAsync(cancellationToken);
             }
             catch (PostgresException e)
                 when (e.SqlState
@@ -111,7 +114,7 @@ internal static class PostgresSchema
                             or PostgresErrorCodes.UniqueViolation
                 )
             {
-                // Another server created it concurrently.
+                // A server of an earlier release, which takes no lock, created it concurrently.
             }
             catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.InsufficientPrivilege)
             {
