@@ -8,11 +8,13 @@ namespace BleepStore.Admin.Observability.Metrics;
 internal sealed class HealthGauges
 {
     private readonly HealthMonitor _monitor;
+    private readonly CancellationToken _stopping;
     private volatile HealthReport? _report;
 
-    public HealthGauges(StoreInstruments instruments, HealthMonitor monitor)
+    public HealthGauges(StoreInstruments instruments, HealthMonitor monitor, IHostApplicationLifetime lifetime)
     {
         _monitor = monitor;
+        _stopping = lifetime.ApplicationStopping;
         instruments.Meter.CreateObservableGauge(
             "bleepstore_health_check_status",
             Read,
@@ -26,8 +28,13 @@ internal sealed class HealthGauges
     private IEnumerable<Measurement<int>> Read()
     {
         // An instrument callback cannot await, so start a refresh and return the last health report. A Prometheus scrape refreshes the
-        // report first, so it gets current results. An OTLP export gets the results of the previous refresh.
-        _ = RefreshAsync(CancellationToken.None);
+        // report first, so it gets current results. An OTLP export gets the results of the previous refresh. The last export happens while
+        // the server's services are being disposed, when every check would fail.
+        if (!_stopping.IsCancellationRequested)
+        {
+            _ = RefreshAsync(CancellationToken.None);
+        }
+
         return _report?.Entries.Select(entry => new Measurement<int>(
             entry.Value.Status switch
             {
