@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.InteropServices;
 using BleepStore.Emulators;
 
 // Runs an in-memory cloud service emulator on a loopback port, for evaluation and testing.
@@ -10,7 +11,9 @@ if (args is not [var name, var text] || !ushort.TryParse(text, CultureInfo.Invar
 
 var end = new TaskCompletionSource();
 Console.CancelKeyPress += (_, pressed) => pressed.Cancel = end.TrySetResult();
-AppDomain.CurrentDomain.ProcessExit += (_, _) => end.TrySetResult();
+using var termination = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal =>
+    signal.Cancel = end.TrySetResult()
+);
 switch (name)
 {
     case "dynamodb":
