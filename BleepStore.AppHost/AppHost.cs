@@ -1,17 +1,69 @@
 using BleepStore.AppHost;
+using BleepStore.AppHost.Groups;
 using BleepStore.AppHost.Services;
 using BleepStore.AppHost.Store;
+using Server = Aspire.Hosting.ApplicationModel.IResourceBuilder<Aspire.Hosting.ApplicationModel.ProjectResource>;
 
 try
 {
     var settings = HostSettings.Read(args);
-    var builder = DistributedApplication.CreateBuilder(settings.ToOptions(args));
+    var builder = settings.CreateBuilder(args);
 
+    if (settings.HasGroups)
+        AddWholeSystem(builder, settings);
+    else
+        AddProfile(builder, settings);
+
+    builder.CheckRequirements();
+    builder.AddStartupSummary(settings);
+    await builder.Build().RunAsync();
+    return Environment.ExitCode;
+}
+catch (SettingException e)
+{
+    await Console.Error.WriteLineAsync(e.Message);
+    return e.ExitCode;
+}
+
+// One running server. The rest of the system is in groups that start from the dashboard.
+static void AddWholeSystem(IDistributedApplicationBuilder builder, HostSettings settings)
+{
+    var main = builder.AddServer("bleepstore", settings);
+
+    builder.AddGroup("cluster", "Three nodes with Raft", () =>
+        AddCluster(builder, settings, "node-1", "node-2", "node-3")
+    );
+    builder.AddGroup(
+        "stateless",
+        "Two servers on PostgreSQL and S3",
+        () => AddGateways(builder, settings, "gateway"),
+        discardsData: true
+    );
+    builder.AddGroup(
+        "clouds",
+        "AWS, Azure and Google emulators",
+        () => AddClouds(builder, settings, "cloud"),
+        discardsData: true
+    );
+
+    Action<Server> publishToBrokers = _ => { };
+    var brokers = builder.AddGroup("brokers", "Events of servers that start later", () =>
+        publishToBrokers = AddBrokers(builder, settings)
+    );
+    foreach (var server in builder.GetServers())
+        server.ConnectWhileRunning(brokers, publishToBrokers);
+
+    main.WithStartAllCommand();
+}
+
+// The part of the system that --profile selects. All of it starts at once.
+static void AddProfile(IDistributedApplicationBuilder builder, HostSettings settings)
+{
     if (settings.Profile is Profiles.Embedded or Profiles.Events)
-        builder.AddProject<Projects.BleepStore_Api>("bleepstore").WithServerDefaults(settings);
+        builder.AddServer("bleepstore", settings);
 
     if (settings.Profile is Profiles.Cluster or Profiles.Full)
-        AddCluster(builder, settings);
+        AddCluster(builder, settings, "bleepstore", "bleepstore-2", "bleepstore-3");
 
     if (settings.Profile is Profiles.Sites)
         AddSites(builder, settings);
@@ -23,33 +75,34 @@ try
         AddClouds(builder, settings, settings.Profile is Profiles.Full ? "cloud" : "bleepstore");
 
     if (settings.Profile is Profiles.Events or Profiles.Full)
-        AddBrokers(builder, settings);
+    {
+        var publishToBrokers = AddBrokers(builder, settings);
+        foreach (var server in builder.GetServers())
+            publishToBrokers(server);
+    }
 
-    builder.GroupDependencies();
-    await builder.Build().RunAsync();
-    return Environment.ExitCode;
-}
-catch (SettingException e)
-{
-    await Console.Error.WriteLineAsync(e.Message);
-    return e.ExitCode;
+    builder.NestUnder(builder.GetServers()[0].Resource, builder.Resources);
 }
 
 // Three cluster nodes, each with its own data directory and etcd member. The etcd members run as containers if containers are in use.
 // Otherwise, each node starts its etcd member as a child process.
-static void AddCluster(IDistributedApplicationBuilder builder, HostSettings settings)
+static void AddCluster(IDistributedApplicationBuilder builder, HostSettings settings, params string[] names)
 {
-    var cluster = LocalCluster.Open(settings, builder.AppHostDirectory);
+    var cluster = LocalCluster.Describe(settings, builder.AppHostDirectory);
     var etcd = cluster.EtcdVolume is { } volume ? builder.AddEtcdCluster(volume, "etcd", "etcd-2", "etcd-3") : null;
 
-    foreach (var (index, name) in LocalCluster.Servers.Index())
+    List<Server> peers = [];
+    foreach (var (index, name) in names.Index())
     {
-        var peer = builder
-            .AddProject<Projects.BleepStore_Api>(name)
-            .WithServerDefaults(settings.WithDataDirectory(cluster.GetDataDirectory(index)))
-            .WithClusterMembership(cluster, index);
+        var node = builder
+            .AddServer(name, settings.WithDataDirectory(cluster.GetDataDirectory(index)))
+            .WithClusterMembership(cluster, index)
+            .WithLeaderLabel();
         if (etcd is not null)
-            peer.WithExternalEtcd(etcd).WaitFor(etcd[index]);
+            node.WithExternalEtcd(etcd).WaitFor(etcd[index]);
+
+        peers.ForEach(peer => node.WithRelationship(peer.Resource, "Raft peer"));
+        peers.Add(node);
     }
 }
 
@@ -72,8 +125,7 @@ static void AddGateways(IDistributedApplicationBuilder builder, HostSettings set
     foreach (var server in new[] { name, $"{name}-2" })
     {
         builder
-            .AddProject<Projects.BleepStore_Api>(server)
-            .WithServerDefaults(settings)
+            .AddStatelessServer(server, settings)
             .WithReference(postgres)
             .WaitFor(postgres)
             .WithMetadataEngine("postgres", rootKey)
@@ -100,8 +152,7 @@ static void AddClouds(IDistributedApplicationBuilder builder, HostSettings setti
     var rootKey = builder.AddRootKey($"{name}-root-key");
 
     builder
-        .AddProject<Projects.BleepStore_Api>(name)
-        .WithServerDefaults(settings)
+        .AddStatelessServer(name, settings)
         .WithDynamoDb(dynamoDb)
         .WaitFor(dynamoDb)
         .WithMetadataEngine("dynamodb", rootKey)
@@ -109,8 +160,7 @@ static void AddClouds(IDistributedApplicationBuilder builder, HostSettings setti
         .WaitFor(s3);
 
     builder
-        .AddProject<Projects.BleepStore_Api>($"{name}-azure")
-        .WithServerDefaults(settings)
+        .AddStatelessServer($"{name}-azure", settings)
         .WithReference(cosmos)
         .WaitFor(cosmos)
         .WithMetadataEngine("cosmos", rootKey)
@@ -119,8 +169,7 @@ static void AddClouds(IDistributedApplicationBuilder builder, HostSettings setti
         .WaitFor(azurite);
 
     builder
-        .AddProject<Projects.BleepStore_Api>($"{name}-google")
-        .WithServerDefaults(settings)
+        .AddStatelessServer($"{name}-google", settings)
         .WithFirestore(firestore)
         .WaitFor(firestore)
         .WithMetadataEngine("firestore", rootKey)
@@ -128,8 +177,8 @@ static void AddClouds(IDistributedApplicationBuilder builder, HostSettings setti
         .WaitFor(gcs);
 }
 
-// Every server publishes all of its events to Redis, and offers each broker as a target for bucket notifications.
-static void AddBrokers(IDistributedApplicationBuilder builder, HostSettings settings)
+// Returns the step that makes a server publish all of its events to Redis, and offer each broker as a target for bucket notifications.
+static Action<Server> AddBrokers(IDistributedApplicationBuilder builder, HostSettings settings)
 {
     var redis = settings.UsesContainers
         ? builder.AddRedis("redis").WithoutHttpsCertificate()
@@ -141,7 +190,7 @@ static void AddBrokers(IDistributedApplicationBuilder builder, HostSettings sett
     if (settings.NoContainersReason is { } reason)
         builder.AddOmittedContainer("kafka", reason);
 
-    foreach (var server in builder.GetServers())
+    return server =>
     {
         server
             .WithServerWideEvents("redis")
@@ -153,5 +202,5 @@ static void AddBrokers(IDistributedApplicationBuilder builder, HostSettings sett
             .WaitFor(rabbitMq);
         if (kafka is not null)
             server.WithNotificationTarget(2, "kafka").WithReference(kafka).WaitFor(kafka);
-    }
+    };
 }

@@ -1,3 +1,4 @@
+using BleepStore.AppHost.Groups;
 using BleepStore.AppHost.Store;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -8,13 +9,21 @@ namespace BleepStore.AppHost;
 internal static partial class DashboardLayout
 {
     /// <summary>
-    /// Nests each dependency under the first server that waits for it. Only servers remain at the top level, where the dashboard sorts them
-    /// by name, so the main server comes first.
+    /// Nests each dependency among <paramref name="resources"/> under the first server that waits for it, and the rest under
+    /// <paramref name="root"/>. In a profile, all servers remain at the top level, where the dashboard sorts the main server first.
     /// </summary>
-    public static void GroupDependencies(this IDistributedApplicationBuilder builder)
+    public static void NestUnder(
+        this IDistributedApplicationBuilder builder,
+        IResource root,
+        IEnumerable<IResource> resources
+    )
     {
-        foreach (var server in builder.GetServers())
-            Adopt(server.Resource);
+        var rows = resources.Where(resource => resource is not ParameterResource).ToList();
+        foreach (var server in builder.GetServers().Select(server => server.Resource).Where(rows.Contains))
+            Adopt(server);
+
+        foreach (var row in rows.Where(row => IsTopLevel(row) && (root is ResourceGroup || row is OmittedResource)))
+            builder.CreateResourceBuilder(row).WithParentRelationship(root);
 
         void Adopt(IResource parent)
         {
@@ -41,7 +50,6 @@ internal static partial class DashboardLayout
         var reason = $"Runs only as a container, but {noContainersReason}";
         builder
             .AddResource(new OmittedResource(name))
-            .WithParentRelationship(builder.GetServers()[0])
             .WithInitialState(
                 new()
                 {
@@ -54,7 +62,15 @@ internal static partial class DashboardLayout
                 (_, initialize, _) =>
                 {
                     Log.Skipped(initialize.Logger, name, noContainersReason);
-                    if (!initialize.Services.GetRequiredService<DistributedApplicationOptions>().EnableResourceLogging)
+
+                    // The terminal mentions only what the user has asked for.
+                    var hasGroups = builder.Resources.OfType<ResourceGroup>().Any();
+                    if (
+                        !hasGroups
+                        && !initialize
+                            .Services.GetRequiredService<DistributedApplicationOptions>()
+                            .EnableResourceLogging
+                    )
                     {
                         Log.Skipped(
                             initialize.Services.GetRequiredService<ILoggerFactory>().CreateLogger("BleepStore"),

@@ -16,6 +16,9 @@ internal sealed record HostSettings
     /// <summary>The name of the profile to run.</summary>
     public string Profile { get; private init; } = Profiles.Embedded;
 
+    /// <summary>Whether the dashboard offers the rest of the system as groups, which it does unless a profile is selected.</summary>
+    public bool HasGroups { get; private init; }
+
     /// <summary>The S3 port, which was free when the settings were read.</summary>
     public int S3Port { get; private init; }
 
@@ -66,10 +69,8 @@ internal sealed record HostSettings
 
         // Aspire reads these two settings only from arguments.
         var isPublishing = arguments["publisher"] is not null || arguments["operation"] == "publish";
-        var profile = Profiles.Validate(
-            ReadCommonName("profile", Profiles.All.Contains) ?? Profiles.Embedded,
-            isPublishing
-        );
+        var selected = ReadCommonName("profile", Profiles.All.Contains);
+        var profile = Profiles.Validate(selected ?? Profiles.Embedded, isPublishing);
         var containers = ReadSwitch(ReadCommonName("containers", text => bool.TryParse(text, out _)), "containers");
         var settings = new HostSettings
         {
@@ -92,6 +93,8 @@ internal sealed record HostSettings
             };
         if (settings.Ports.Distinct().Count() != settings.Ports.Count)
             throw new SettingException("Use different ports for s3:port, admin:port and dashboard:port.");
+
+        settings = settings with { HasGroups = selected is null && settings.DashboardPort is not null };
 
         // Detect the runtime last, so that a mistake in the settings is reported without that delay.
         return isPublishing || containers == true
@@ -121,6 +124,11 @@ internal sealed record HostSettings
             if (containers == false)
             {
                 return "--containers is false";
+            }
+
+            if (settings.HasGroups)
+            {
+                return ContainerEngine.FindProblemQuickly(configuration);
             }
 
             if (profile is Profiles.Embedded or Profiles.Sites)
@@ -153,11 +161,22 @@ internal sealed record HostSettings
     /// <summary>Returns a copy with a different data directory.</summary>
     public HostSettings WithDataDirectory(string directory) => this with { DataDirectory = directory };
 
-    /// <summary>
-    /// Creates the Aspire options. They configure the dashboard to use plain HTTP on loopback and to require no login token. No launch
-    /// profile is needed for this.
-    /// </summary>
-    public DistributedApplicationOptions ToOptions(string[] args)
+    /// <summary>Creates the application. Its dashboard uses plain HTTP on loopback, and needs no launch profile.</summary>
+    public IDistributedApplicationBuilder CreateBuilder(string[] args)
+    {
+        var builder = DistributedApplication.CreateBuilder(ToOptions(args));
+
+        // The dashboard's pages require Aspire's login token. Telemetry needs a key only if the user asks for authentication explicitly.
+        if (
+            DashboardPort is not null
+            && builder.Configuration["ASPIRE_DASHBOARD_UNSECURED_ALLOW_ANONYMOUS"] is null or ""
+        )
+            builder.Configuration["AppHost:OtlpApiKey"] = "";
+
+        return builder;
+    }
+
+    private DistributedApplicationOptions ToOptions(string[] args)
     {
         List<string> all = [.. NormalizeSwitches(args), "--DcpPublisher:WaitForResourceCleanup=true"];
         if (DashboardPort is { } port)
@@ -165,7 +184,6 @@ internal sealed record HostSettings
             // The user's environment variables override these defaults.
             string[] fallback =
             [
-                "ASPIRE_DASHBOARD_UNSECURED_ALLOW_ANONYMOUS=true",
                 "ASPIRE_ALLOW_UNSECURED_TRANSPORT=true",
                 string.Create(
                     CultureInfo.InvariantCulture,

@@ -33,10 +33,16 @@ internal static class ContainerEngine
 
     /// <summary>Returns the reason that the runtime that Aspire would use is unavailable, or null if it responds.</summary>
     /// <param name="progress">Receives a message if the runtime is slow to respond.</param>
-    public static string? FindProblem(IConfiguration configuration, TextWriter progress)
+    public static string? FindProblem(IConfiguration configuration, TextWriter progress) =>
+        FindProblem(configuration, GetTimeout(configuration), progress);
+
+    /// <summary>Waits only one second, because the user has not asked for anything that needs the runtime.</summary>
+    public static string? FindProblemQuickly(IConfiguration configuration) =>
+        FindProblem(configuration, TimeSpan.FromSeconds(1), TextWriter.Null);
+
+    private static string? FindProblem(IConfiguration configuration, TimeSpan timeout, TextWriter progress)
     {
         var program = FindSetting(configuration, RuntimeKeys) ?? "docker";
-        var timeout = GetTimeout(configuration);
         try
         {
             using var process = Process.Start(
@@ -64,7 +70,8 @@ internal static class ContainerEngine
             }
 
             process.Kill(entireProcessTree: true);
-            return $"{program} did not respond within {timeout.TotalSeconds} seconds";
+            var unit = timeout == TimeSpan.FromSeconds(1) ? "second" : "seconds";
+            return $"{program} did not respond within {timeout.TotalSeconds} {unit}";
         }
         catch (Win32Exception)
         {

@@ -5,12 +5,32 @@ namespace BleepStore.AppHost.Services;
 /// </summary>
 internal static class InstalledPrograms
 {
-    /// <summary>Searches the given directories and then PATH.</summary>
-    /// <exception cref="SettingException">The program is not installed.</exception>
-    public static string Get(string program, string package, params IEnumerable<string> directories) =>
-        Find(program, directories)
-        ?? throw new SettingException(
-            $"This profile requires {program}. Start a container runtime such as Docker, or install the {package} package."
+    /// <summary>
+    /// Requires the program that the resource's command names. Each check searches the given directories and then PATH, so the program can be
+    /// installed while the AppHost runs.
+    /// </summary>
+    public static IResourceBuilder<T> RequiresCommand<T>(
+        this IResourceBuilder<T> process,
+        string package,
+        params string[] directories
+    )
+        where T : ExecutableResource
+    {
+        var program = process.Resource.Command;
+        return process.Requires(() =>
+        {
+            if (Find(program, directories) is not { } path)
+                return Missing(program, package);
+
+            process.WithCommand(path);
+            return null;
+        });
+    }
+
+    public static Obstacle Missing(string program, string package) =>
+        new(
+            $"This profile requires {program}. Start a container runtime such as Docker, or install the {package} package.",
+            package
         );
 
     /// <summary>Searches the given directories and then PATH. Returns null if the program is not installed.</summary>

@@ -21,7 +21,15 @@ internal static class LocalEmulators
             .WithLoopbackEndpoint("s3", LoopbackPort.Allocate())
             .WithLoopbackEndpoint("admin", LoopbackPort.Allocate())
             .WithParentBasedSampling();
-        s3.AddBucket(bucketResource, Bucket);
+        s3.AddBucket(bucketResource, Bucket)
+            .WithInitialState(
+                new()
+                {
+                    ResourceType = "Bucket",
+                    State = KnownResourceStates.NotStarted,
+                    Properties = [],
+                }
+            );
         return s3;
     }
 
@@ -99,9 +107,9 @@ internal static class LocalEmulators
     )
     {
         var scripts = Path.GetFullPath("../BleepStore.Emulators/node", builder.AppHostDirectory);
-        var process = builder.AddResource(
-            new ServiceProcess(name, InstalledPrograms.Get("node", "nodejs"), scripts, connectionString)
-        );
+        var process = builder
+            .AddResource(new ServiceProcess(name, "node", scripts, connectionString))
+            .RequiresCommand("nodejs");
 
         // npm writes node_modules/.package-lock.json at the end of an installation. If that file is newer than package-lock.json, the
         // installed packages are up to date.
@@ -115,14 +123,9 @@ internal static class LocalEmulators
 
         if (!builder.TryCreateResourceBuilder<ExecutableResource>(Packages, out var install))
         {
-            install = builder.AddExecutable(
-                Packages,
-                InstalledPrograms.Get("npm", "npm"),
-                scripts,
-                "ci",
-                "--ignore-scripts",
-                "--loglevel=error"
-            );
+            install = builder
+                .AddExecutable(Packages, "npm", scripts, "ci", "--ignore-scripts", "--loglevel=error")
+                .RequiresCommand("npm");
         }
 
         return process.WaitForCompletion(install);

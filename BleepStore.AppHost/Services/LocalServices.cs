@@ -1,6 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-
 namespace BleepStore.AppHost.Services;
 
 /// <summary>
@@ -14,11 +11,12 @@ internal static class LocalServices
 
     // The script's arguments are the data directory, the PostgreSQL bin directory and the port.
     // PostgreSQL cannot run as root. When started as root, the script runs PostgreSQL as the postgres user.
+    // PostgreSQL logs everything to standard error, whose lines Aspire shows as errors.
     private const string StartPostgres = """
         as=
         if [ "$(id -u)" = 0 ]; then chown postgres "$1"; as="setpriv --reuid=postgres --regid=postgres --clear-groups"; fi
         [ -d "$1/data" ] || $as "$2/initdb" --pgdata="$1/data" --username=postgres --auth=trust --encoding=UTF8 --locale=C --no-sync > /dev/null || exit 1
-        exec $as "$2/postgres" -D "$1/data" -h 127.0.0.1 -p "$3" -k "$1"
+        exec $as "$2/postgres" -D "$1/data" -h 127.0.0.1 -p "$3" -k "$1" 2>&1
         """;
 
     /// <summary>
@@ -31,16 +29,16 @@ internal static class LocalServices
         string? dataDirectory
     )
     {
-        var program = InstalledPrograms.Get("redis-server", "redis-server");
-        var directory = Directory
-            .CreateDirectory(
-                Path.Join(dataDirectory ?? Path.Join(Path.GetTempPath(), $"bleepstore-{Environment.UserName}"), name)
-            )
-            .FullName;
+        var directory = Path.Join(
+            dataDirectory ?? Path.Join(Path.GetTempPath(), $"bleepstore-{Environment.UserName}"),
+            name
+        );
         var port = LoopbackPort.Allocate();
         var address = $"127.0.0.1:{port}";
         return builder
-            .AddResource(new ServiceProcess(name, program, directory, address))
+            .AddResource(new ServiceProcess(name, "redis-server", directory, address))
+            .RequiresCommand("redis-server")
+            .PreparedBy(() => Directory.CreateDirectory(directory))
             .WithArgs(
                 "--bind",
                 "127.0.0.1",
@@ -62,19 +60,15 @@ internal static class LocalServices
         string name
     )
     {
-        var program = InstalledPrograms.Get("rabbitmq-server", "rabbitmq-server", "/usr/lib/rabbitmq/bin");
         var port = LoopbackPort.Allocate();
         var epmdPort = LoopbackPort.Allocate();
-        var directory = builder.CreateTemporaryDirectory(name);
-        File.WriteAllText(Path.Join(directory, "enabled_plugins"), "[].");
-        File.WriteAllText(
-            Path.Join(directory, "rabbitmq.conf"),
-            $"listeners.tcp.1 = 127.0.0.1:{port}\nlog.console = true\nlog.file = false\ndisk_free_limit.absolute = 50MB\n"
-        );
-
+        var directory = TemporaryData.ChooseDirectory(name);
         var url = $"amqp://guest:guest@127.0.0.1:{port}";
         var server = builder
-            .AddResource(new ServiceProcess(name, program, directory, url))
+            .AddResource(new ServiceProcess(name, "rabbitmq-server", directory, url))
+            .RequiresCommand("rabbitmq-server", "/usr/lib/rabbitmq/bin")
+            .WithTemporaryDirectory(directory)
+            .PreparedBy(() => WriteRabbitMqConfiguration(directory, port))
             .WithLoopbackEndpoint("tcp", port)
             .WithHealthProbe(cancellationToken => HealthProbes.ConnectToRabbitMqAsync(url, cancellationToken));
         foreach (var (variable, value) in GetRabbitMqEnvironment(directory, port, epmdPort))
@@ -82,7 +76,7 @@ internal static class LocalServices
 
         // Run the Erlang port mapper as a resource. Otherwise RabbitMQ starts its own and leaves it running after shutdown.
         var epmd = builder
-            .AddExecutable($"{name}-names", "epmd", directory, "-port", $"{epmdPort}", "-address", "127.0.0.1")
+            .AddExecutable($"{name}-names", "epmd", Path.GetTempPath(), "-port", $"{epmdPort}", "-address", "127.0.0.1")
             .WithHealthProbe(cancellationToken => HealthProbes.QueryEpmdAsync(epmdPort, cancellationToken))
             .WithParentRelationship(server);
         return server.WaitFor(epmd);
@@ -93,22 +87,44 @@ internal static class LocalServices
         string name
     )
     {
-        var versions = Directory.Exists(PostgresVersions) ? Directory.GetDirectories(PostgresVersions) : [];
-        var initdb = InstalledPrograms.Get(
-            "initdb",
-            "postgresql",
-            versions.OrderDescending(StringComparer.Ordinal).Select(version => Path.Join(version, "bin"))
-        );
         var port = LoopbackPort.Find(PostgresPort) ?? LoopbackPort.Allocate();
-        var directory = builder.CreateTemporaryDirectory(name);
+        var directory = TemporaryData.ChooseDirectory(name);
         var connectionString = $"Host=127.0.0.1;Port={port};Username=postgres;Password=postgres";
         return builder
             .AddResource(new ServiceProcess(name, "/bin/sh", directory, connectionString))
-            .WithArgs("-c", StartPostgres, name, directory, Path.GetDirectoryName(initdb)!, $"{port}")
+            .Requires(() => FindPostgresPrograms() is null ? InstalledPrograms.Missing("initdb", "postgresql") : null)
+            .WithTemporaryDirectory(directory)
+            .WithArgs("-c", StartPostgres, name, directory)
+            .WithArgs(context => context.Args.Add(FindPostgresPrograms() ?? ""))
+            .WithArgs($"{port}")
             .WithLoopbackEndpoint("tcp", port)
             .WithHealthProbe(cancellationToken =>
                 HealthProbes.ConnectToPostgresAsync(connectionString, cancellationToken)
             );
+    }
+
+    /// <summary>Returns the directory with PostgreSQL's programs, or null if it is not installed.</summary>
+    private static string? FindPostgresPrograms()
+    {
+        var versions = Directory.Exists(PostgresVersions) ? Directory.GetDirectories(PostgresVersions) : [];
+        var directories = versions.OrderDescending(StringComparer.Ordinal).Select(version => Path.Join(version, "bin"));
+        return Path.GetDirectoryName(InstalledPrograms.Find("initdb", directories));
+    }
+
+    private static void WriteRabbitMqConfiguration(string directory, int port)
+    {
+        File.WriteAllText(Path.Join(directory, "enabled_plugins"), "[].");
+
+        // RabbitMQ would log every health probe's connection, and an error for each client that is connected when it stops.
+        string[] settings =
+        [
+            $"listeners.tcp.1 = 127.0.0.1:{port}",
+            "log.console = true",
+            "log.file = false",
+            "log.connection.level = critical",
+            "disk_free_limit.absolute = 50MB",
+        ];
+        File.WriteAllLines(Path.Join(directory, "rabbitmq.conf"), settings);
     }
 
     private static Dictionary<string, string> GetRabbitMqEnvironment(string directory, int port, int epmdPort) =>
@@ -132,20 +148,4 @@ internal static class LocalServices
             // Makes the startup script exec the server instead of running it as a child process.
             ["RUNNING_UNDER_SYSTEMD"] = "true",
         };
-
-    /// <summary>Creates a directory that is deleted after the application stops.</summary>
-    private static string CreateTemporaryDirectory(this IDistributedApplicationBuilder builder, string name)
-    {
-        var directory = Directory.CreateTempSubdirectory($"bleepstore-apphost-{name}-");
-        builder.Eventing.Subscribe<BeforeStartEvent>(
-            (start, _) =>
-            {
-                start
-                    .Services.GetRequiredService<IHostApplicationLifetime>()
-                    .ApplicationStopped.Register(() => directory.Delete(recursive: true));
-                return Task.CompletedTask;
-            }
-        );
-        return directory.FullName;
-    }
 }

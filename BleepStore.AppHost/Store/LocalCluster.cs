@@ -3,90 +3,69 @@ using BleepStore.AppHost.Services;
 
 namespace BleepStore.AppHost.Store;
 
-/// <summary>Describes the local three-node cluster. This state persists between runs.</summary>
-/// <param name="Root">The directory that contains each node's data directory.</param>
-/// <param name="FirstPort">The first node's cluster port. Peer addresses must stay the same across restarts.</param>
-/// <param name="Secret">The value of <c>cluster.secret</c>.</param>
-/// <param name="EtcdVolume">The name prefix of the etcd containers' volumes, or null if each server runs its own etcd.</param>
-internal sealed record LocalCluster(string Root, int FirstPort, string Secret, string? EtcdVolume)
+/// <summary>Describes the local three-node cluster, whose state persists between runs. Only <see cref="Open"/> writes to the disk.</summary>
+internal sealed class LocalCluster
 {
+    public const int NodeCount = 3;
+
     private const int PortSpacing = 10;
     private const int PortsPerNode = 3;
 
-    /// <summary>The resource names of the nodes.</summary>
-    public static IReadOnlyList<string> Servers { get; } = ["bleepstore", "bleepstore-2", "bleepstore-3"];
+    private readonly Lock _lock = new();
+    private readonly HostSettings _settings;
+    private readonly string _root;
 
-    /// <summary>
-    /// Opens or creates the cluster. A new cluster runs etcd either in containers or as local processes. An existing cluster cannot switch
-    /// between the two, because it would lose its commit log, which is stored in etcd.
-    /// </summary>
-    /// <exception cref="SettingException">A port or the cluster's etcd is unavailable.</exception>
-    public static LocalCluster Open(HostSettings settings, string appHostDirectory)
+    private LocalCluster(HostSettings settings, string root)
     {
-        CheckPorts(settings.ClusterPort, settings.Ports);
-        var root = Directory
-            .CreateDirectory(
-                Path.Join(settings.DataDirectory ?? Path.GetFullPath("../data", appHostDirectory), "cluster")
-            )
-            .FullName;
-        var volumeFile = Path.Join(root, "etcd.volume");
-        var isNew = !Enumerable.Range(0, Servers.Count).Any(node => Directory.Exists(Path.Join(root, GetNodeId(node))));
-        if (isNew)
-            File.Delete(volumeFile);
-
-        var usesContainers = isNew ? settings.UsesContainers : File.Exists(volumeFile);
-        if (usesContainers && !settings.UsesContainers)
-        {
-            throw new SettingException(
-                $"The cluster in {root} runs etcd in containers. Start the container runtime, or create another cluster with --data:directory."
-            );
-        }
-
-        if (!usesContainers && InstalledPrograms.Find("etcd") is null)
-        {
-            throw new SettingException(
-                $"The cluster in {root} requires etcd on PATH. Install the etcd-server package, or start a container runtime and use a new --data:directory."
-            );
-        }
-
-        var secret = ReadOrCreate(
-            Path.Join(root, "cluster.secret"),
-            RandomNumberGenerator.GetHexString(64, lowercase: true)
-        );
-        var volume = usesContainers
-            ? ReadOrCreate(volumeFile, "bleepstore-" + RandomNumberGenerator.GetHexString(12, lowercase: true))
-            : null;
-        return new(root, settings.ClusterPort, secret, volume);
+        _settings = settings;
+        _root = root;
+        if (settings.UsesContainers)
+            EtcdVolume = IsNew
+                ? "bleepstore-" + RandomNumberGenerator.GetHexString(12, lowercase: true)
+                : FindStoredVolume();
     }
+
+    /// <summary>The name prefix of the etcd containers' volumes, or null if each server runs its own etcd.</summary>
+    public string? EtcdVolume { get; }
+
+    private bool IsNew => !Enumerable.Range(0, NodeCount).Any(node => Directory.Exists(GetDataDirectory(node)));
+
+    private string VolumeFile => Path.Join(_root, "etcd.volume");
+
+    public static LocalCluster Describe(HostSettings settings, string appHostDirectory) =>
+        new(settings, Path.Join(settings.DataDirectory ?? Path.GetFullPath("../data", appHostDirectory), "cluster"));
 
     public static string GetNodeId(int node) => $"n{node + 1}";
 
-    public string GetDataDirectory(int node) => Path.Join(Root, GetNodeId(node));
+    public string GetDataDirectory(int node) => Path.Join(_root, GetNodeId(node));
 
-    public string GetAddress(int node) => $"127.0.0.1:{FirstPort + (node * PortSpacing)}";
+    /// <summary>Returns a node's peer address, which must stay the same across restarts.</summary>
+    public string GetAddress(int node) => $"127.0.0.1:{GetFirstPort(node)}";
 
-    private static void CheckPorts(int first, IReadOnlyList<int> reserved)
+    /// <summary>Checks the ports of a node that is not running, and the cluster's etcd.</summary>
+    public Obstacle? FindObstacle(int node) => FindPortObstacle(node) ?? FindEtcdObstacle();
+
+    /// <summary>Creates the cluster's directory if necessary, and returns the value of <c>cluster.secret</c>.</summary>
+    /// <exception cref="SettingException">The cluster's etcd is unavailable.</exception>
+    public string Open()
     {
-        foreach (
-            var port in Enumerable
-                .Range(0, Servers.Count)
-                .SelectMany(node => Enumerable.Range(first + (node * PortSpacing), PortsPerNode))
-        )
+        lock (_lock)
         {
-            if (port is 0 or > ushort.MaxValue)
-            {
-                throw new SettingException(
-                    $"Invalid value '{first}' for cluster:port. The cluster needs fixed ports, such as the default of 9100."
-                );
-            }
+            // A node can also be started from its own row, without its group's checks.
+            if (FindEtcdObstacle() is { } obstacle)
+                throw new SettingException(obstacle.Message);
 
-            if (reserved.Contains(port) || LoopbackPort.Find(port) is null)
-            {
-                throw new SettingException(
-                    $"Cluster port {port} is already in use. Free it, or create another cluster with --cluster:port N.",
-                    SettingException.PortUnavailable
-                );
-            }
+            Directory.CreateDirectory(_root);
+            if (IsNew)
+                File.Delete(VolumeFile);
+
+            if (EtcdVolume is not null)
+                ReadOrCreate(VolumeFile, EtcdVolume);
+
+            return ReadOrCreate(
+                Path.Join(_root, "cluster.secret"),
+                RandomNumberGenerator.GetHexString(64, lowercase: true)
+            );
         }
     }
 
@@ -102,5 +81,51 @@ internal sealed record LocalCluster(string Root, int FirstPort, string Secret, s
         }
 
         return File.ReadAllText(path).Trim();
+    }
+
+    private int GetFirstPort(int node) => _settings.ClusterPort + (node * PortSpacing);
+
+    private string? FindStoredVolume() => File.Exists(VolumeFile) ? File.ReadAllText(VolumeFile).Trim() : null;
+
+    private Obstacle? FindPortObstacle(int node)
+    {
+        foreach (var port in Enumerable.Range(GetFirstPort(node), PortsPerNode))
+        {
+            if (port is 0 or > ushort.MaxValue)
+                return new(
+                    $"Invalid value '{_settings.ClusterPort}' for cluster:port. The cluster needs fixed ports, such as the default of 9100."
+                );
+
+            if (_settings.Ports.Contains(port) || LoopbackPort.Find(port) is null)
+            {
+                return new(
+                    $"Cluster port {port} is already in use. Free it, or create another cluster with --cluster:port N.",
+                    ExitCode: SettingException.PortUnavailable
+                );
+            }
+        }
+
+        return null;
+    }
+
+    // An existing cluster cannot switch between containers and processes, because it would lose its commit log, which is stored in etcd.
+    private Obstacle? FindEtcdObstacle()
+    {
+        if (!IsNew && FindStoredVolume() != EtcdVolume)
+        {
+            return new(
+                EtcdVolume is null
+                    ? $"The cluster in {_root} runs etcd in containers. Start the container runtime and pass --containers true, "
+                        + "or create another cluster with --data:directory."
+                    : $"The cluster in {_root} was created after this AppHost started. Restart the AppHost."
+            );
+        }
+
+        return EtcdVolume is null && InstalledPrograms.Find("etcd") is null
+            ? new(
+                $"The cluster in {_root} requires etcd on PATH. Install the etcd-server package, or start a container runtime and use a new --data:directory.",
+                "etcd-server"
+            )
+            : null;
     }
 }

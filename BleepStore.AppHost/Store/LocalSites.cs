@@ -38,8 +38,7 @@ internal static partial class LocalSites
             name
         );
         return builder
-            .AddProject<Projects.BleepStore_Api>(name)
-            .WithServerDefaults(settings.WithDataDirectory(directory))
+            .AddServer(name, settings.WithDataDirectory(directory))
             .WithSetting("server.buckets.0.name", Bucket)
             .WithSetting("server.buckets.0.versioning", "true");
     }
@@ -52,6 +51,7 @@ internal static partial class LocalSites
     {
         var builder = source.ApplicationBuilder;
         var secret = RandomNumberGenerator.GetHexString(40, lowercase: true);
+        source.WithRelationship(destination.Resource, "Replicates to");
         destination
             .WithSetting("auth.users.0.access_key", User)
             .WithSetting("auth.users.0.policies.0", Policy.ReplaceLineEndings(""))

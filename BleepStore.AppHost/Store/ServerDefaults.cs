@@ -13,9 +13,10 @@ internal static class ServerDefaults
     /// <summary>The name of the server that listens on the configured ports. The other servers get automatically chosen ports.</summary>
     private const string PrimaryServer = "bleepstore";
 
-    /// <summary>Adds endpoints, credentials, the health check and dashboard commands. When publishing, adds the Azure deployment instead.</summary>
-    public static Server WithServerDefaults(this Server server, HostSettings settings)
+    /// <summary>Adds a server with endpoints, credentials, a health check and dashboard commands. When publishing, adds the Azure deployment instead.</summary>
+    public static Server AddServer(this IDistributedApplicationBuilder builder, string name, HostSettings settings)
     {
+        var server = builder.AddProject<Projects.BleepStore_Api>(name);
         server.WithAnnotation(new ServerAnnotation(server)).WithEndpointsInEnvironment(_ => false);
         if (settings.IsPublishing)
             return server.PublishToAzure(settings);
@@ -33,7 +34,7 @@ internal static class ServerDefaults
         else
             server.WithSetting("server.admin_port", "off");
 
-        var configuration = server.ApplicationBuilder.Configuration;
+        var configuration = builder.Configuration;
         if (configuration["Parameters:secret-key"] is null && configuration["BLEEPSTORE:AUTH:SECRET_KEY"] is null)
             server.WithSignInLink(credentials);
 
@@ -46,7 +47,21 @@ internal static class ServerDefaults
             .WithData(settings.DataDirectory)
             .WithTelemetry(settings)
             .WithParentBasedSampling()
-            .WithLifecycleLogging();
+            .WithLifecycleLogging(settings);
+    }
+
+    /// <summary>Adds a server that keeps no data of its own. Beside the main server, it must not use that server's directory.</summary>
+    public static Server AddStatelessServer(
+        this IDistributedApplicationBuilder builder,
+        string name,
+        HostSettings settings
+    )
+    {
+        if (!settings.HasGroups)
+            return builder.AddServer(name, settings);
+
+        var directory = TemporaryData.ChooseDirectory(name);
+        return builder.AddServer(name, settings.WithDataDirectory(directory)).WithTemporaryDirectory(directory);
     }
 
     /// <summary>Returns the servers that have been added so far.</summary>

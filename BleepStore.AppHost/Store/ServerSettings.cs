@@ -71,7 +71,7 @@ internal static class ServerSettings
 
     public static Server WithClusterMembership(this Server server, LocalCluster cluster, int index)
     {
-        for (var peer = 0; peer < LocalCluster.Servers.Count; peer++)
+        for (var peer = 0; peer < LocalCluster.NodeCount; peer++)
         {
             server
                 .WithSetting($"cluster.peers.{peer}.id", LocalCluster.GetNodeId(peer))
@@ -81,7 +81,8 @@ internal static class ServerSettings
         return server
             .WithSetting("cluster.enabled", "true")
             .WithSetting("cluster.node_id", LocalCluster.GetNodeId(index))
-            .WithSetting("cluster.secret", cluster.Secret)
+            .Requires(() => cluster.FindObstacle(index))
+            .WithEnvironment(context => context.EnvironmentVariables[ToVariable("cluster.secret")] = cluster.Open())
             .WithSetting("cluster.bind_addr", "127.0.0.1");
     }
 

@@ -1,3 +1,4 @@
+using BleepStore.AppHost.Groups;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -10,7 +11,10 @@ namespace BleepStore.AppHost.Store;
 /// </summary>
 internal static partial class StoreLifecycleLogging
 {
-    public static IResourceBuilder<ProjectResource> WithLifecycleLogging(this IResourceBuilder<ProjectResource> server)
+    public static IResourceBuilder<ProjectResource> WithLifecycleLogging(
+        this IResourceBuilder<ProjectResource> server,
+        HostSettings settings
+    )
     {
         var wasReady = false;
         return server
@@ -30,12 +34,18 @@ internal static partial class StoreLifecycleLogging
                         return Task.CompletedTask;
 
                     var code = stopped.ResourceEvent.Snapshot.ExitCode;
-                    Log.Exited(GetLogger(stopped.Services), resource.Name, code);
+                    var wasAskedToStop = code == 0 || resource.FindGroup()?.Runner.HasStopped(resource) == true;
+                    if (wasAskedToStop && settings.DashboardPort is not null)
+                        Log.Stopped(GetLogger(stopped.Services), resource.Name);
+                    else
+                        Log.Exited(GetLogger(stopped.Services), resource.Name, code);
+
                     var isLast = server
                         .ApplicationBuilder.GetServers()
                         .All(other => other.Resource == resource || HasExited(stopped.Services, other.Resource));
                     if (
                         stopped.Services.GetRequiredService<DistributedApplicationOptions>().DisableDashboard
+                        && resource.FindGroup() is null
                         && (isLast || !wasReady)
                     )
                     {
@@ -59,6 +69,9 @@ internal static partial class StoreLifecycleLogging
     {
         [LoggerMessage(1, LogLevel.Information, "{Name} is ready: S3 endpoint {Url}")]
         public static partial void Ready(ILogger logger, string name, string url);
+
+        [LoggerMessage(6464, LogLevel.Information, "{Name} has stopped")]
+        public static partial void Stopped(ILogger logger, string name);
 
         [LoggerMessage(2, LogLevel.Error, "{Name} exited with code {Code}; see its log for details")]
         public static partial void Exited(ILogger logger, string name, int? code);

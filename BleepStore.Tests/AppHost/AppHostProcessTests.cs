@@ -4,7 +4,7 @@ using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.AppHost;
 
-/// <summary>The AppHost as a user starts it without a dashboard.</summary>
+/// <summary>The AppHost as a user starts it.</summary>
 [Part(Parts.Processes)]
 public sealed class AppHostProcessTests
 {
@@ -40,6 +40,47 @@ public sealed class AppHostProcessTests
         {
             data.Delete(recursive: true);
         }
+    }
+
+    [Fact]
+    public async Task The_default_command_prints_its_links_and_its_dashboard_requires_the_printed_token()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Requires Linux to find leftover processes in /proc.");
+        var cancellationToken = TestContext.Current.CancellationToken;
+        using var data = new TemporaryDirectory();
+        var telemetry = $"http://localhost:{TestPorts.Allocate()}";
+        using var run = AppHostRun.Start(
+            new Dictionary<string, string> { ["ASPIRE_DASHBOARD_OTLP_HTTP_ENDPOINT_URL"] = telemetry },
+            "--s3:port=0",
+            "--admin:port=0",
+            "--dashboard:port=0",
+            "--containers=false",
+            $"--data:directory={data.Path}"
+        );
+        await TestTimeout.UntilAsync(
+            () => run.Log.ToString().Contains("More:", StringComparison.Ordinal),
+            "the summary"
+        );
+
+        var summary = run
+            .Log.Lines.TakeLast(4)
+            .Select(line => line.Split(':', 2, StringSplitOptions.TrimEntries))
+            .ToDictionary(words => words[0], words => words[1]);
+        summary.Keys.ShouldBe(["Dashboard", "Console", "S3", "More"]);
+        summary["More"].ShouldEndWith("cluster, stateless, clouds, brokers");
+        await ListBucketsAsync(summary["S3"], "bleepstore-secret");
+
+        var login = new Uri(summary["Dashboard"]);
+        using var http = new HttpClient();
+        using var anonymous = await http.GetAsync(new Uri(login, "/"), cancellationToken);
+        anonymous.RequestMessage!.RequestUri!.AbsolutePath.ShouldBe("/login");
+        using var signedIn = await http.GetAsync(login, cancellationToken);
+        signedIn.RequestMessage!.RequestUri!.AbsolutePath.ShouldBe("/");
+
+        using var sender = new HttpClient();
+        using var noSpans = new ByteArrayContent([]) { Headers = { ContentType = new("application/x-protobuf") } };
+        using var accepted = await sender.PostAsync(new Uri($"{telemetry}/v1/traces"), noSpans, cancellationToken);
+        accepted.EnsureSuccessStatusCode();
     }
 
     [Theory]

@@ -34,6 +34,22 @@ public sealed class ContainerEngineTests
     }
 
     [Fact]
+    public async Task The_default_graph_gives_the_runtime_one_second()
+    {
+        using var directory = new TemporaryDirectory();
+        var program = await WriteScriptAsync(directory, "exec sleep 600");
+
+        var settings = HostSettings.Read([
+            "--s3:port=0",
+            "--admin:port=0",
+            "--dashboard:port=0",
+            $"--dcp-container-runtime={program}",
+        ]);
+
+        settings.NoContainersReason.ShouldBe($"{program} did not respond within 1 second");
+    }
+
+    [Fact]
     public async Task A_slow_runtime_gets_as_long_to_respond_as_Aspire_allows()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "Requires Linux to find leftover processes in /proc.");

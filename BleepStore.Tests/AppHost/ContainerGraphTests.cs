@@ -153,17 +153,15 @@ public sealed class ContainerGraphTests
     }
 
     [Fact]
-    public void Every_profile_has_a_launch_profile()
+    public void The_first_launch_profile_selects_no_profile_and_every_profile_has_its_own()
     {
         var settings = JsonNode.Parse(
             File.ReadAllText(Path.Join(RepositoryPaths.Root, "BleepStore.AppHost", "Properties", "launchSettings.json"))
         )!;
         settings["profiles"]!
             .AsObject()
-            .Select(profile =>
-                (profile.Key, (string?)profile.Value!["environmentVariables"]!["PROFILE"] ?? Profiles.Embedded)
-            )
-            .ShouldBe(Profiles.All.Select(name => (name, name)));
+            .Select(profile => (profile.Key, (string?)profile.Value!["environmentVariables"]!["PROFILE"]))
+            .ShouldBe([("default", null), .. Profiles.All.Select(name => (name, (string?)name))]);
     }
 
     private static async Task<IDistributedApplicationTestingBuilder> CreateModelAsync(

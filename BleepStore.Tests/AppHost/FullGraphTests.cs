@@ -1,10 +1,13 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Amazon.S3;
 using Aspire.Hosting;
 using Aspire.Hosting.ApplicationModel;
 using Aspire.Hosting.Testing;
+using BleepStore.AppHost.Groups;
 using BleepStore.AppHost.Services;
+using BleepStore.AppHost.Store;
 using BleepStore.Tests.Metadata.Servers;
 using BleepStore.Tests.Support.Processes;
 using BleepStore.Tests.Support.Servers;
@@ -13,14 +16,16 @@ using StackExchange.Redis;
 
 namespace BleepStore.Tests.AppHost;
 
-/// <summary>Runs the <c>full</c> profile with local processes. It runs alone because it starts more than twenty of them.</summary>
+/// <summary>Runs the whole system with local processes. It runs alone because it starts more than twenty of them.</summary>
 [Collection(nameof(NonParallel))]
 [Part(Parts.LongClusters)]
-public sealed class FullGraphTests
+public sealed partial class FullGraphTests
 {
     private static readonly string[] Brokers = ["redis", "rabbitmq"];
 
-    // The servers of each store.
+    private static readonly string[] Nodes = ["node-1", "node-2", "node-3"];
+
+    // The servers of each store in the full profile.
     private static readonly string[][] Stores =
     [
         ["bleepstore", "bleepstore-2", "bleepstore-3"],
@@ -74,6 +79,82 @@ public sealed class FullGraphTests
         await WriteWhilePeerIsStoppedAsync(graph, limit.Token);
     }
 
+    [Fact]
+    public async Task Every_group_starts_from_the_default_graph_and_stops_without_an_error()
+    {
+        RequirePrograms();
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
+        limit.CancelAfter(6 * TestTimeout.Limit);
+        using var data = new TemporaryDirectory();
+        var builder = await TestGraph.CreateDefaultAsync(data, "--containers=false");
+        foreach (var server in builder.Resources.OfType<ProjectResource>())
+            builder.CreateResourceBuilder(server).WithEnvironment("DOTNET_TC_CallCounting", "0");
+
+        using var log = new GraphLog(builder.Services);
+        await using var graph = await builder.BuildAsync(limit.Token);
+        await graph.StartAsync(limit.Token);
+        await graph.ResourceNotifications.WaitForResourceHealthyAsync("bleepstore", limit.Token);
+        await graph.RunCommandAsync("bleepstore", StartAllCommand.Name, limit.Token);
+        await graph.RunCommandAsync("bleepstore", KnownResourceCommands.RestartCommand, limit.Token);
+        await graph.ResourceNotifications.WaitForResourceHealthyAsync(
+            "bleepstore",
+            WaitBehavior.WaitOnResourceUnavailable,
+            limit.Token
+        );
+
+        string[][] stores =
+        [
+            ["bleepstore"],
+            Nodes,
+            .. Stores[1..],
+        ];
+        await Task.WhenAll(stores.Select(servers => WriteThroughEachServerAsync(graph, servers, limit.Token)));
+        await WaitForEventsAsync(graph, [.. stores.SelectMany(servers => servers)], limit.Token);
+        await TestTimeout.UntilAsync(() => FindLeaders(graph).Length == 1, "one row with the leader's label");
+
+        foreach (var group in builder.Resources.OfType<ResourceGroup>())
+        {
+            graph.GetSnapshot(group.Name).State!.Text.ShouldBe(KnownResourceStates.Running);
+            await graph.RunCommandAsync(group.Name, KnownResourceCommands.StopCommand, limit.Token);
+            graph.GetSnapshot(group.Name).State!.Text.ShouldBe(KnownResourceStates.NotStarted);
+        }
+
+        await TestTimeout.UntilAsync(() => FindLeaders(graph).Length == 0, "no row with the leader's label");
+
+        // Before its first event, a server asks whether the exchange and the queue exist. RabbitMQ logs a negative response as an error.
+        var errors = log.Lines.Where(line => ErrorPattern().IsMatch(line));
+        errors
+            .Where(line =>
+                !line.Contains("Channel error on", StringComparison.Ordinal)
+                && !line.Contains("not_found", StringComparison.Ordinal)
+            )
+            .ShouldBeEmpty();
+
+        // The cluster keeps its data. The clouds discard theirs, in the database and the storage alike.
+        await graph.RunCommandAsync("cluster", KnownResourceCommands.StartCommand, limit.Token);
+        using var node = graph.CreateS3Client("node-2");
+        await node.ShouldHaveSampleAsync(Brokers[0], "node-1");
+        await node.PutSampleAsync(Brokers[0], "without-brokers");
+        Directory.Exists(data.Join("cluster/n1")).ShouldBeTrue();
+
+        await graph.RunCommandAsync("clouds", KnownResourceCommands.StartCommand, limit.Token);
+        foreach (var server in Stores[2..].Select(servers => servers[0]))
+        {
+            using var s3 = graph.CreateS3Client(server);
+            await s3.PutBucketAsync(Brokers[0], limit.Token);
+            (await s3.ListObjectsV2Async(new() { BucketName = Brokers[0] }, limit.Token)).KeyCount.ShouldBe(0);
+            await s3.PutSampleAsync(Brokers[0], "again");
+            await s3.ShouldHaveSampleAsync(Brokers[0], "again");
+        }
+    }
+
+    private static string[] FindLeaders(DistributedApplication graph) =>
+        Array.FindAll(Nodes, node => graph.GetSnapshot(node).Urls.Any(link => link.Name == LeaderLabel.Text));
+
+    // Matches the AppHost's entries, and those of the servers and brokers that it forwards.
+    [GeneratedRegex(@"^(Error|Critical) | (fail|crit|ERROR|FATAL): |\[error\]", RegexOptions.ExplicitCapture, 10_000)]
+    private static partial Regex ErrorPattern();
+
     private static void RequirePrograms()
     {
         if (
@@ -85,7 +166,7 @@ public sealed class FullGraphTests
         )
         {
             TestRequirement.Missing(
-                "The full profile requires etcd, Redis, RabbitMQ, PostgreSQL and the emulators' npm packages. Run ./test.sh --full to install them."
+                "The whole system requires etcd, Redis, RabbitMQ, PostgreSQL and the emulators' npm packages. Run ./test.sh --full to install them."
             );
         }
     }

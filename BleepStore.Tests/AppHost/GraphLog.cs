@@ -18,6 +18,8 @@ internal sealed class GraphLog : IDisposable
                 .AddFilter("Microsoft.Extensions.Diagnostics.HealthChecks", LogLevel.None)
         );
 
+    public IEnumerable<string> Lines => _log.Lines;
+
     public void Dispose()
     {
         TestContext.Current.TestOutputHelper?.WriteLine(string.Join('\n', _log.Lines));

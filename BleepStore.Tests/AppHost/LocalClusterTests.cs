@@ -23,7 +23,8 @@ public sealed class LocalClusterTests : IDisposable
         Should
             .Throw<SettingException>(() => Open("--containers=false"))
             .Message.ShouldContain("runs etcd in containers");
-        Open("--containers=true").ShouldBe(created);
+        Open("--containers=true").EtcdVolume.ShouldBe(created.EtcdVolume);
+        Open("--containers=true").Open().ShouldBe(created.Open());
 
         Directory.Delete(created.GetDataDirectory(1));
         Open("--containers=true").EtcdVolume.ShouldNotBe(created.EtcdVolume);
@@ -38,6 +39,19 @@ public sealed class LocalClusterTests : IDisposable
 
         Directory.CreateDirectory(Open("--containers=false").GetDataDirectory(0));
         Open("--containers=true").EtcdVolume.ShouldBeNull();
+    }
+
+    [Fact]
+    public void A_cluster_that_another_AppHost_creates_in_the_meantime_is_not_paired_with_new_volumes()
+    {
+        var described = Describe("--containers=true");
+        Directory.Exists(_data.Join("cluster")).ShouldBeFalse();
+        var created = Open("--containers=true");
+        Directory.CreateDirectory(created.GetDataDirectory(0));
+
+        described.FindObstacle(0).ShouldNotBeNull().Message.ShouldContain("Restart the AppHost");
+        Should.Throw<SettingException>(described.Open);
+        Describe("--containers=true").EtcdVolume.ShouldBe(created.EtcdVolume);
     }
 
     [Fact]
@@ -57,6 +71,16 @@ public sealed class LocalClusterTests : IDisposable
 
     public void Dispose() => _data.Dispose();
 
-    private LocalCluster Open(params string[] arguments) =>
-        LocalCluster.Open(HostSettings.Read([.. _arguments, .. arguments]), _data.Path);
+    private LocalCluster Describe(params string[] arguments) =>
+        LocalCluster.Describe(HostSettings.Read([.. _arguments, .. arguments]), _data.Path);
+
+    private LocalCluster Open(params string[] arguments)
+    {
+        var cluster = Describe(arguments);
+        if (cluster.FindObstacle(0) is { } obstacle)
+            throw new SettingException(obstacle.Message);
+
+        cluster.Open();
+        return cluster;
+    }
 }

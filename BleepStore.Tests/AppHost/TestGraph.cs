@@ -23,6 +23,12 @@ internal static class TestGraph
             TestContext.Current.CancellationToken
         );
 
+    /// <summary>Builds the default graph, with its groups. Aspire's test host runs no dashboard.</summary>
+    public static Task<IDistributedApplicationTestingBuilder> CreateDefaultAsync(
+        TemporaryDirectory data,
+        params string[] arguments
+    ) => CreateAsync(data, ["--no-dashboard=false", "--dashboard:port=0", .. arguments]);
+
     /// <summary>Lets the application complete its model without starting any resource.</summary>
     /// <remarks>
     /// Building or disposing the builder resumes the AppHost's entry point, which changes the model on another thread.
@@ -67,6 +73,12 @@ internal static class TestGraph
     {
         var result = await graph.ResourceCommands.ExecuteCommandAsync(resource, command, cancellationToken);
         result.Success.ShouldBeTrue(result.Message);
+    }
+
+    public static CustomResourceSnapshot GetSnapshot(this DistributedApplication graph, string resource)
+    {
+        graph.ResourceNotifications.TryGetCurrentState(resource, out var current).ShouldBeTrue(resource);
+        return current.Snapshot;
     }
 
     /// <summary>Returns the servers, brokers, databases and emulators, but not parameters or one-time jobs.</summary>

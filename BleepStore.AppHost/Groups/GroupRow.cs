@@ -1,0 +1,115 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace BleepStore.AppHost.Groups;
+
+/// <summary>Derives the state and the text of a group's dashboard row from the states of its members.</summary>
+internal sealed partial class GroupRow(ResourceGroup group, IServiceProvider services)
+{
+    public const string Unavailable = "Unavailable";
+    public const string PartlyRunning = "Partly running";
+
+    private readonly ResourceNotificationService _states = services.GetRequiredService<ResourceNotificationService>();
+    private readonly ILogger _logger = services.GetRequiredService<ResourceLoggerService>().GetLogger(group);
+    private volatile string? _operation;
+    private volatile string? _failure;
+    private volatile string? _remedy;
+
+    public static ResourceCommandState GetStartState(UpdateCommandStateContext context) =>
+        IsIn(context, KnownResourceStates.Starting, KnownResourceStates.Running, KnownResourceStates.Stopping)
+            ? ResourceCommandState.Hidden
+            : ResourceCommandState.Enabled;
+
+    public static ResourceCommandState GetStopState(UpdateCommandStateContext context) =>
+        IsIn(context, KnownResourceStates.Starting, KnownResourceStates.Running, PartlyRunning)
+            ? ResourceCommandState.Enabled
+            : ResourceCommandState.Hidden;
+
+    /// <summary>Keeps the row current until the application stops.</summary>
+    public async Task WatchAsync(CancellationToken cancellationToken)
+    {
+        CheckRequirements();
+        await foreach (var update in _states.WatchAsync(cancellationToken))
+        {
+            if (group.Members.Contains(update.Resource))
+                await PublishAsync();
+        }
+    }
+
+    /// <summary>Checks the members that are not running. Returns what the user must do before they can start, or null.</summary>
+    public string? CheckRequirements()
+    {
+        var obstacles = group
+            .Members.Where(member => !_states.IsActive(member))
+            .SelectMany(Requirements.FindObstacles)
+            .ToList();
+        var packages = obstacles
+            .Select(obstacle => obstacle.Package)
+            .OfType<string>()
+            .Distinct(StringComparer.Ordinal)
+            .ToList();
+        var remedy =
+            packages.Count > 0 ? $"Install {string.Join(" and ", packages)}" : obstacles.FirstOrDefault()?.Message;
+        if (remedy is not null)
+            Log.CannotStart(_logger, group.Name, remedy);
+
+        _remedy = remedy;
+        return remedy;
+    }
+
+    public Task BeginAsync(string operation)
+    {
+        _operation = operation;
+        return PublishAsync();
+    }
+
+    public Task EndAsync(string? failure)
+    {
+        _failure = failure;
+        _operation = null;
+        return PublishAsync();
+    }
+
+    private static bool IsIn(UpdateCommandStateContext context, params string[] states) =>
+        states.Contains(context.ResourceSnapshot.State?.Text, StringComparer.Ordinal);
+
+    // Aspire runs the callback under the row's lock, so an older description never replaces a newer one.
+    private Task PublishAsync() => _states.PublishUpdateAsync(group, snapshot =>
+        {
+            var (state, text) = Describe();
+            return snapshot with { State = state, Properties = [new(CustomResourceKnownProperties.Source, text)] };
+        });
+
+    private (ResourceStateSnapshot State, string Text) Describe()
+    {
+        if (_operation is { } operation)
+            return (new(operation, Style: null), group.Description);
+
+        var missing = group
+            .Services.Where(service => !_states.IsHealthy(service))
+            .Select(service => service.Name)
+            .ToList();
+        if (missing.Count == 0)
+            return (new(KnownResourceStates.Running, Style: null), group.Description);
+
+        if (group.Members.Any(_states.IsActive))
+            return (
+                new(PartlyRunning, KnownResourceStateStyles.Warn),
+                _remedy ?? _failure ?? $"Not ready: {string.Join(", ", missing)}"
+            );
+
+        if (_remedy is { } remedy)
+            return (new(Unavailable, KnownResourceStateStyles.Warn), remedy);
+
+        if (_failure is { } failure)
+            return (new(KnownResourceStates.FailedToStart, KnownResourceStateStyles.Error), failure);
+
+        return (new(KnownResourceStates.NotStarted, Style: null), group.Description);
+    }
+
+    private static partial class Log
+    {
+        [LoggerMessage(6461, LogLevel.Warning, "The group {Group} cannot start: {Remedy}")]
+        public static partial void CannotStart(ILogger logger, string group, string remedy);
+    }
+}

@@ -1,0 +1,44 @@
+namespace BleepStore.AppHost.Groups;
+
+/// <summary>A dashboard row that starts and stops a part of the system on request.</summary>
+internal sealed class ResourceGroup(string name, string description, IReadOnlyList<IResource> members) : Resource(name)
+{
+    private GroupRunner? _runner;
+
+    public string Description => description;
+
+    /// <summary>The processes and containers, including one-time jobs.</summary>
+    public IReadOnlyList<IResource> Members => members;
+
+    /// <summary>The members that keep running.</summary>
+    public IEnumerable<IResource> Services => members.Where(member => !IsJob(member));
+
+    /// <summary>
+    /// Whether the members lose their data when they stop. If one database or storage emulator stops, the whole group stops, because
+    /// neither metadata nor object data is usable alone.
+    /// </summary>
+    public bool DiscardsData { get; init; }
+
+    /// <summary>A group whose start or stop in progress this group waits for, for a limited time.</summary>
+    public ResourceGroup? StartsAfter { get; set; }
+
+    /// <summary>Starts and stops the members. It exists once the application starts.</summary>
+    public GroupRunner Runner
+    {
+        get => _runner ?? throw new InvalidOperationException("The application has not started.");
+        set => _runner = value;
+    }
+
+    /// <summary>Whether every service runs and is healthy.</summary>
+    public bool IsRunning => _runner?.IsRunning == true;
+
+    /// <summary>Returns the members that a member waits for.</summary>
+    public IEnumerable<IResource> GetDependencies(IResource member) =>
+        member.Annotations.OfType<WaitAnnotation>().Select(wait => wait.Resource).Where(members.Contains);
+
+    /// <summary>Returns whether other members wait for the member to exit.</summary>
+    public bool IsJob(IResource member) =>
+        members
+            .SelectMany(other => other.Annotations.OfType<WaitAnnotation>())
+            .Any(wait => wait.Resource == member && wait.WaitType == WaitType.WaitForCompletion);
+}

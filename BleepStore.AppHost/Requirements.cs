@@ -1,0 +1,40 @@
+namespace BleepStore.AppHost;
+
+/// <summary>
+/// What a resource needs before it can start. Describing a resource checks and creates nothing, so that a profile can fail at once while a
+/// group reports the same problem on its row.
+/// </summary>
+internal static class Requirements
+{
+    /// <summary>Adds a check, which may run many times, but never while the resource runs.</summary>
+    public static IResourceBuilder<T> Requires<T>(this IResourceBuilder<T> resource, Func<Obstacle?> check)
+        where T : IResource => resource.WithAnnotation(new RequirementAnnotation(check));
+
+    /// <summary>Runs an action before each start of the resource.</summary>
+    public static IResourceBuilder<T> PreparedBy<T>(this IResourceBuilder<T> resource, Action prepare)
+        where T : IResource =>
+        resource.OnBeforeResourceStarted(
+            (_, _, _) =>
+            {
+                prepare();
+                return Task.CompletedTask;
+            }
+        );
+
+    public static IEnumerable<Obstacle> FindObstacles(this IResource resource) =>
+        resource
+            .Annotations.OfType<RequirementAnnotation>()
+            .Select(annotation => annotation.Check())
+            .OfType<Obstacle>();
+
+    /// <summary>Checks the resources that start with the AppHost.</summary>
+    /// <exception cref="SettingException">A resource cannot start.</exception>
+    public static void CheckRequirements(this IDistributedApplicationBuilder builder)
+    {
+        var starting = builder.Resources.Where(resource => !resource.HasAnnotationOfType<ExplicitStartupAnnotation>());
+        if (starting.SelectMany(FindObstacles).FirstOrDefault() is { } obstacle)
+            throw new SettingException(obstacle.Message, obstacle.ExitCode);
+    }
+
+    private sealed record RequirementAnnotation(Func<Obstacle?> Check) : IResourceAnnotation;
+}

@@ -1,0 +1,169 @@
+using Aspire.Hosting;
+using Aspire.Hosting.ApplicationModel;
+using BleepStore.AppHost;
+using BleepStore.AppHost.Groups;
+using BleepStore.AppHost.Services;
+using BleepStore.Tests.Support.Servers;
+
+namespace BleepStore.Tests.AppHost;
+
+/// <summary>Checks the groups in the default graph's model. Nothing is started. It runs alone because it sets environment variables.</summary>
+[Collection(nameof(NonParallel))]
+[Part(Parts.Processes)]
+public sealed class GroupModelTests
+{
+    [Theory]
+    [InlineData("--containers=false")]
+    [InlineData("--containers=true")]
+    public async Task Only_the_main_server_starts_and_no_group_has_a_proxy_a_volume_or_a_directory(string containers)
+    {
+        using var data = new TemporaryDirectory();
+        await using var builder = (await TestGraph.CreateDefaultAsync(data, containers)).WithoutOrchestrator();
+        var groups = builder.Resources.OfType<ResourceGroup>().ToList();
+        var annotations = groups.SelectMany(group => group.Members).SelectMany(member => member.Annotations).ToList();
+
+        builder.GetServices().Select(service => service.Name).ShouldBe(["bleepstore"]);
+        groups.Select(group => group.Name).ShouldBe(["cluster", "stateless", "clouds", "brokers"]);
+        annotations.OfType<EndpointAnnotation>().Where(endpoint => endpoint.IsProxied).ShouldBeEmpty();
+        annotations.OfType<ContainerMountAnnotation>().ShouldBeEmpty();
+        builder.Resources.OfType<ContainerResource>().Any().ShouldBe(containers == "--containers=true");
+        Directory.EnumerateFileSystemEntries(data.Path).ShouldBeEmpty();
+        var temporary = builder
+            .Resources.OfType<ExecutableResource>()
+            .Where(process => process.Name is "rabbitmq" or "postgres");
+        temporary.Where(process => Directory.Exists(process.WorkingDirectory)).ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData("--profile=embedded")]
+    [InlineData("--no-dashboard=true")]
+    public async Task A_profile_or_a_missing_dashboard_leaves_the_groups_out(string argument)
+    {
+        using var data = new TemporaryDirectory();
+        await using var builder = (await TestGraph.CreateDefaultAsync(data, argument)).WithoutOrchestrator();
+
+        builder.Resources.OfType<ResourceGroup>().ShouldBeEmpty();
+        builder.Resources.OfType<ProjectResource>().ShouldHaveSingleItem();
+    }
+
+    [Fact]
+    public async Task Peers_are_connected_to_each_other_and_servers_to_their_dependencies()
+    {
+        using var data = new TemporaryDirectory();
+        await using var builder = (
+            await TestGraph.CreateDefaultAsync(data, "--containers=false")
+        ).WithoutOrchestrator();
+        var edges = builder
+            .Resources.SelectMany(resource =>
+                resource
+                    .Annotations.OfType<ResourceRelationshipAnnotation>()
+                    .Select(edge => $"{resource.Name} {edge.Resource.Name}")
+            )
+            .ToList();
+
+        string[] expected =
+        [
+            "node-2 node-1",
+            "node-3 node-1",
+            "node-3 node-2",
+            "node-1 cluster",
+            "node-1 redis",
+            "bleepstore rabbitmq",
+            "gateway-2 postgres",
+            "gateway-2 upstream",
+            "cloud-azure cosmos",
+            "cloud-google gcs",
+            "kafka brokers",
+        ];
+        expected.Except(edges).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task No_server_of_a_group_gets_the_main_servers_directory_or_settings()
+    {
+        string[] inherited =
+        [
+            "BLEEPSTORE__BACKUP__TARGET",
+            "BLEEPSTORE__STORAGE__DISKS__0",
+            "ConnectionStrings__etcd",
+            "BLEEPSTORE_CONFIG",
+        ];
+        using var data = new TemporaryDirectory();
+        await using var builder = (await TestGraph.CreateDefaultAsync(data, "--containers=true")).WithoutOrchestrator();
+        var servers = builder.Resources.Where(resource => resource is ProjectResource or BleepStoreResource).ToList();
+        foreach (
+            var endpoint in builder.Resources.SelectMany(resource => resource.Annotations.OfType<EndpointAnnotation>())
+        )
+            endpoint.AllocatedEndpoint = new AllocatedEndpoint(endpoint, "127.0.0.1", endpoint.Port!.Value);
+
+        await using var graph = await builder.BuildAsync(TestContext.Current.CancellationToken);
+        await graph.StartAsync(TestContext.Current.CancellationToken);
+        var directories = new List<object>();
+        try
+        {
+            Array.ForEach(inherited, name => Environment.SetEnvironmentVariable(name, data.Join("main")));
+            foreach (var server in servers)
+            {
+                var variables = await GetVariablesAsync(server, builder.ExecutionContext);
+                if (variables.TryGetValue("BLEEPSTORE__DATA", out var directory))
+                    directories.Add(directory);
+
+                variables.ShouldNotContainKey("BLEEPSTORE__QUEUE__ENABLED", "The brokers are not running.");
+                if (server.Name == "bleepstore")
+                {
+                    variables.Keys.Intersect(inherited).ShouldBeEmpty();
+                    continue;
+                }
+
+                inherited[..^1].Select(name => variables[name]).ShouldAllBe(value => Equals(value, ""));
+                var file = await File.ReadAllLinesAsync(
+                    (string)variables["BLEEPSTORE_CONFIG"],
+                    TestContext.Current.CancellationToken
+                );
+                file.Where(line => !line.StartsWith('#')).ShouldBe(["{}"]);
+            }
+        }
+        finally
+        {
+            Array.ForEach(inherited, name => Environment.SetEnvironmentVariable(name, null));
+        }
+
+        directories.Count.ShouldBe(servers.OfType<ProjectResource>().Count());
+        directories.ShouldBeUnique();
+        directories.ShouldContain(Path.Join(data.Path, "cluster", "n1"));
+    }
+
+    [Fact]
+    public void A_missing_program_names_its_package_and_is_found_once_it_is_installed()
+    {
+        using var programs = new TemporaryDirectory();
+        var builder = DistributedApplication.CreateBuilder(
+            new DistributedApplicationOptions { DisableDashboard = true }
+        );
+        var process = builder
+            .AddExecutable("tool", "bleepstore-no-such-tool", programs.Path)
+            .RequiresCommand("tools", programs.Path);
+
+        process.Resource.FindObstacles().ShouldHaveSingleItem().Package.ShouldBe("tools");
+        Should.Throw<SettingException>(builder.CheckRequirements).Message.ShouldContain("install the tools package");
+
+        var path = programs.Join(
+            OperatingSystem.IsWindows() ? "bleepstore-no-such-tool.exe" : "bleepstore-no-such-tool"
+        );
+        File.WriteAllText(path, "");
+        process.Resource.FindObstacles().ShouldBeEmpty();
+        process.Resource.Command.ShouldBe(path);
+    }
+
+    private static async Task<Dictionary<string, object>> GetVariablesAsync(
+        IResource server,
+        DistributedApplicationExecutionContext execution
+    )
+    {
+        var context = new EnvironmentCallbackContext(execution, server);
+        foreach (var setting in server.Annotations.OfType<EnvironmentCallbackAnnotation>())
+            await setting.Callback(context);
+
+        return context.EnvironmentVariables;
+    }
+}
