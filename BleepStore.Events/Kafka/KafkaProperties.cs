@@ -8,6 +8,9 @@ internal static class KafkaProperties
     // Set high so that the broker, not the client, enforces the size limit.
     private const int MaxMessageBytes = 100_000_000;
 
+    // Event Hubs applies a request timeout of at least 20 seconds itself. A client that gives up earlier sends duplicates.
+    private const int EventHubsTimeoutMs = 30_000;
+
     /// <summary>
     /// Builds the producer configuration. Entries in the <c>properties</c> setting override the other sink settings, which override the
     /// defaults.
@@ -15,6 +18,7 @@ internal static class KafkaProperties
     public static ProducerConfig Build(SinkSettings settings)
     {
         var timeoutMs = (int)SinkConventions.RequestTimeout.TotalMilliseconds;
+        var deliveryTimeoutMs = IsEventHubs(settings) ? EventHubsTimeoutMs : timeoutMs;
         var properties = Read(settings);
         var tls = new SinkTls(settings);
         var usesSasl = settings["username"] is not null || properties.ContainsKey("sasl.mechanism");
@@ -33,8 +37,8 @@ internal static class KafkaProperties
             EnableIdempotence = KafkaKind.WaitsForAllReplicas(settings),
             CompressionType = IsEventHubs(settings) ? CompressionType.None : CompressionType.Lz4,
             MessageMaxBytes = MaxMessageBytes,
-            MessageTimeoutMs = timeoutMs,
-            RequestTimeoutMs = timeoutMs,
+            MessageTimeoutMs = deliveryTimeoutMs,
+            RequestTimeoutMs = deliveryTimeoutMs,
             ReconnectBackoffMaxMs = 1000,
             TopicMetadataPropagationMaxMs = timeoutMs / 2,
             SecurityProtocol = (usesSasl, settings.IsEnabled("tls")) switch
