@@ -74,6 +74,7 @@ public sealed class MinioClientTests(MinioModeFixture fixture) : IClassFixture<M
                 ["PATH"] = Environment.GetEnvironmentVariable("PATH") ?? "",
                 ["DOTNET_ROOT"] = Environment.GetEnvironmentVariable("DOTNET_ROOT") ?? "",
                 ["HOME"] = home.Path,
+                ["BLEEPSTORE_RUNTIME_DIR"] = home.Path,
                 ["ADDRESS"] = fixture.Minio.Endpoint.Authority,
                 ["BLEEPSTORE__SERVER__COMPATIBILITY"] = "minio",
                 ["MINIO_ADDRESS"] = $":{fixture.Minio.Endpoint.Port}",
