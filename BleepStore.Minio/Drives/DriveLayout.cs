@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using BleepStore.Minio.Drives.Formats;
+using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Minio.Drives;
 
@@ -10,20 +11,20 @@ internal sealed record DriveLayout(Guid DeploymentId, int PoolCount, ErasureSet[
 
     private const int MaxFormatBytes = 1 << 20;
     private const string PlainFilesAdvice =
-        "Copy plain files with an S3 client: rclone copy DIRECTORY/BUCKET REMOTE:BUCKET";
+        "Copy each bucket's plain files with an S3 client, but never .minio.sys: rclone copy DIRECTORY/BUCKET REMOTE:BUCKET";
 
     /// <summary>Whether the deployment has one drive, to which MinIO cannot add a pool.</summary>
     public bool IsSingleDrive => Sets is [{ Size: 1 }];
 
     /// <summary>Reads the drives, which can be in any order. An unreadable one counts as missing.</summary>
     /// <exception cref="InvalidDataException">The drives are too few, have an unsupported format, or do not belong together.</exception>
-    public static DriveLayout Read(IEnumerable<string> paths, Action<string> warn)
+    public static DriveLayout Read(string[] paths, Action<string> warn)
     {
         var members = paths.Select(path => FindMember(new Drive(path, warn), warn)).OfType<Member>().ToList();
         if (members.Count == 0)
         {
             throw new InvalidDataException(
-                $"No directory has a readable {FormatPath}. Pass the directories of the minio server command. {PlainFilesAdvice}"
+                $"No directory has a readable {FormatPath}. Pass the directories of the minio server command. {AdviseWithoutFormat(paths)}".TrimEnd()
             );
         }
 
@@ -46,6 +47,17 @@ internal sealed record DriveLayout(Guid DeploymentId, int PoolCount, ErasureSet[
             [.. pools.SelectMany(pool => Arrange([.. pool], warn))]
         );
     }
+
+    private static string AdviseWithoutFormat(string[] paths) =>
+        MinioFolders.FindInternalEntry(paths, out var hasOnlyPlainFiles) switch
+        {
+            { } entry when Path.GetFileName(entry) == Drive.SystemBucket =>
+                $"{Path.GetDirectoryName(entry)} holds a {Drive.SystemBucket} folder.",
+            { } entry => $"{entry} is one of MinIO's internal files, which must not be uploaded as objects. "
+                + $"Pass the whole drive with its hidden {Drive.SystemBucket} folder, which 'cp -r DRIVE/*' omits, or import from the running MinIO.",
+            null when hasOnlyPlainFiles => PlainFilesAdvice,
+            null => "",
+        };
 
     private static IEnumerable<ErasureSet> Arrange(List<Member> pool, Action<string> warn)
     {

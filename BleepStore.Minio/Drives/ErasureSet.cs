@@ -9,6 +9,10 @@ namespace BleepStore.Minio.Drives;
 /// <param name="drives">The drives in the order of <c>format.json</c>, with null for a missing one.</param>
 internal sealed class ErasureSet(Drive?[] drives)
 {
+    private const string HealAdvice =
+        "MinIO's healing can settle this, but it changes the drives, so import everything else first. "
+        + "Then start MinIO, run 'mc admin heal --recursive ALIAS', stop MinIO, and import again.";
+
     public Drive[] Present { get; } = [.. drives.OfType<Drive>()];
 
     public Drive[] Healing { get; } = [.. drives.OfType<Drive>().Where(drive => drive.IsHealing())];
@@ -141,7 +145,7 @@ internal sealed class ErasureSet(Drive?[] drives)
             if (lacking >= Quorum && lacking > votes)
             {
                 var roots = string.Join(", ", possibleHolders.Select(drive => drive.Root));
-                return $"Only half of the drives show that it was deleted. Add the missing drives to --from, or omit these if they are outdated: {roots}.";
+                return $"Only half of the drives show that it was deleted, and {roots} may have it. Add any missing drives to --from. {HealAdvice}";
             }
 
             if (votes < needed)
@@ -152,7 +156,7 @@ internal sealed class ErasureSet(Drive?[] drives)
             if (lacking == votes || rivals.Count(rival => rival.Holders.Count == votes) > 1)
             {
                 var roots = string.Join(", ", best.Holders.Select(holder => holder.Drive.Root));
-                return $"Half of the drives ({roots}) disagree with the other half. Omit the outdated drives from --from.";
+                return $"Half of the drives ({roots}) disagree with the other half. {HealAdvice}";
             }
 
             return best.Metadata.Layout is { } layout && layout.ShardByDrive.Length != drives.Length

@@ -1,5 +1,6 @@
 using BleepStore.Common;
 using BleepStore.Configuration;
+using BleepStore.Configuration.Sections;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage.FileSystem;
 
@@ -38,14 +39,44 @@ internal static class ForeignData
             return null;
         }
 
-        var drive = foreign.Find(MinioFolders.IsDrive);
-        var example = LogText.Quote(Path.GetFileName(drive ?? foreign[0]));
-        return drive is null
-            ? $"{directory} holds other files, such as {example}. The new store starts empty and does not serve them. "
-                + "To add them, upload them with an S3 client, or run bleepstore import against their server."
-            : $"{directory} holds MinIO's drives, such as {example}. The new store starts empty and does not serve their data. "
+        if (foreign.Find(MinioFolders.IsDrive) is { } drive)
+        {
+            return $"{directory} holds MinIO's drives, such as {Quote(drive)}. The new store starts empty and does not serve their data. "
                 + "To copy it, run bleepstore import (see docs/move-in/minio.md).";
+        }
+
+        var folders = foreign.FindAll(Directory.Exists);
+        if (MinioFolders.FindInternalEntry(folders, out _) is { } entry)
+        {
+            return $"{directory} holds MinIO's internal files, such as {LogText.Quote(Path.GetRelativePath(directory, entry))}. "
+                + "The new store starts empty and does not serve their data. Do not upload them as objects. "
+                + "Run bleepstore import on MinIO's whole drives, with their .minio.sys folders (see docs/move-in/minio.md).";
+        }
+
+        var files = foreign.Find(path => !Directory.Exists(path) || List(path).Count > 0);
+        var declared = options.Server.Buckets;
+        var bucket = folders.Find(path => !declared.Contains(Path.GetFileName(path), StringComparer.Ordinal));
+        List<string> warnings = [];
+        if (files is not null || options.Server.Compatibility != Compatibility.Minio)
+        {
+            warnings.Add(
+                $"{directory} holds other files, such as {Quote(files ?? foreign[0])}. The new store starts empty and does not serve them. "
+                    + "To add them, upload them with an S3 client, or run bleepstore import against their server."
+            );
+        }
+
+        if (bucket is not null && options.Server.Compatibility == Compatibility.Minio)
+        {
+            warnings.Add(
+                $"Unlike in MinIO, the folder {Quote(bucket)} in {directory} does not become a bucket. "
+                    + "To create buckets at startup, name them in server.buckets, as in BLEEPSTORE__SERVER__BUCKETS=one,two."
+            );
+        }
+
+        return warnings.Count == 0 ? null : string.Join(' ', warnings);
     }
+
+    private static string Quote(string path) => LogText.Quote(Path.GetFileName(path));
 
     // Operators often keep the configuration and its secrets in the data directory.
     private static bool MayBeData(string name) =>

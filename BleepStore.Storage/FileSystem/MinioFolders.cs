@@ -4,6 +4,7 @@ namespace BleepStore.Storage.FileSystem;
 internal static class MinioFolders
 {
     private const string SystemFolder = ".minio.sys";
+    private const int MaxExamined = 20_000;
 
     public static bool IsDrive(string path) => Directory.Exists(Path.Join(path, SystemFolder));
 
@@ -21,6 +22,44 @@ internal static class MinioFolders
             }
         }
 
+        return null;
+    }
+
+    /// <summary>Searches folders for a file or folder that only MinIO can interpret. Examines a limited number of entries.</summary>
+    /// <param name="hasOnlyPlainFiles">True if the search read every folder, and found files, but none of MinIO's.</param>
+    public static string? FindInternalEntry(IEnumerable<string> folders, out bool hasOnlyPlainFiles)
+    {
+        hasOnlyPlainFiles = false;
+        var pending = new Stack<string>(folders);
+        var hasFiles = false;
+        var isReadable = true;
+        var examined = 0;
+        while (examined < MaxExamined && pending.TryPop(out var folder))
+        {
+            try
+            {
+                foreach (var entry in new DirectoryInfo(folder).EnumerateFileSystemInfos().Take(MaxExamined))
+                {
+                    examined++;
+                    if (entry.Name is SystemFolder or "xl.meta" or "xl.json" or "part.1")
+                    {
+                        return entry.FullName;
+                    }
+
+                    hasFiles |= entry is FileInfo;
+                    if (entry is DirectoryInfo { LinkTarget: null } && !Volume.IsSystemEntry(entry.Name))
+                    {
+                        pending.Push(entry.FullName);
+                    }
+                }
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                isReadable = false;
+            }
+        }
+
+        hasOnlyPlainFiles = hasFiles && isReadable && pending.Count == 0;
         return null;
     }
 

@@ -310,6 +310,8 @@ public sealed class MinioStartupTests : IDisposable
     [Theory]
     [InlineData("d1/.minio.sys", "MinIO's drives")]
     [InlineData("photos/2030", "other files")]
+    [InlineData("photos/a.jpg/xl.meta", "Do not upload them")]
+    [InlineData("photos", "name them in server.buckets")]
     public async Task Only_the_first_start_beside_other_data_warns(string folder, string expected)
     {
         Directory.CreateDirectory(_directory.Join("lost+found"));
@@ -320,6 +322,15 @@ public sealed class MinioStartupTests : IDisposable
         MinioStartup.FindWarnings(Load(_directory.Path), _variables).ShouldHaveSingleItem().ShouldContain(expected);
 
         await using var server = await StartAsync();
+        MinioStartup.FindWarnings(Load(_directory.Path), _variables).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void An_empty_folder_of_a_declared_bucket_causes_no_warning()
+    {
+        Directory.CreateDirectory(_directory.Join("photos"));
+        _variables["BLEEPSTORE__SERVER__BUCKETS"] = "photos";
+
         MinioStartup.FindWarnings(Load(_directory.Path), _variables).ShouldBeEmpty();
     }
 

@@ -36,7 +36,9 @@ internal sealed record XlMeta(List<XlVersion> Versions, Dictionary<string, (long
     {
         var headerRevision = index.Read<long>();
         var bodyRevision = index.Read<long>();
-        if (headerRevision is not (2 or 3) || bodyRevision is not (2 or 3))
+
+        // MinIO wrote 2/1 in 2022, and later releases do not rewrite those files. The fields that are read here are the same.
+        if (headerRevision is not (2 or 3) || bodyRevision is not (1 or 2 or 3))
         {
             throw new InvalidDataException($"xl.meta has the unsupported revision {headerRevision}/{bodyRevision}.");
         }

@@ -41,6 +41,11 @@ public sealed class DamagedDriveTests
             Should.Throw<InvalidDataException>(() => sample.ShouldRead(drives, Tagged), states);
         }
 
+        foreach (var states in "tt.. xx.. .xxm".Split(' '))
+        {
+            Arrange(states).ReadVersions("files", "headers")[0].Problem!.ShouldContain("mc admin heal");
+        }
+
         MinioDrives Arrange(string states)
         {
             foreach (var (index, (path, bytes)) in files.Index())
@@ -62,6 +67,7 @@ public sealed class DamagedDriveTests
     [Theory]
     [InlineData("XL2 \u0001\0\u0003", "XL2 \u0001\0\u0004", "format 1.4")]
     [InlineData("\u0003\u0003\u0001", "\u0003\u0004\u0001", "revision 3/4")]
+    [InlineData("\u0003\u0003\u0001", "\u0001\u0001\u0001", "revision 1/1")]
     [InlineData("inline-data", "compression", "unsupported algorithm")]
     [InlineData("inline-data", "purgestatus", "was deleted")]
     [InlineData("S3-Sealed-Key", "C3-Sealed-Key", "SSE-C")]
@@ -73,6 +79,43 @@ public sealed class DamagedDriveTests
         Should
             .Throw<InvalidDataException>(() => sample.ShouldRead(sample.Open(), "more/s3/crc"))
             .Message.ShouldContain(reason);
+    }
+
+    [Fact]
+    public void The_revision_of_2022_is_read_and_its_hashes_are_verified()
+    {
+        const string path = "more/s3/crc";
+        using var sample = new SampleDrives("2025-encrypted");
+        sample.Edit(1, path, "\u0003\u0003\u0001", "\u0002\u0001\u0001");
+
+        sample.ShouldRead(sample.Open(), path);
+
+        foreach (var position in new Index[] { 40, ^1 })
+        {
+            sample.Flip(1, path, position);
+            Should.Throw<InvalidDataException>(() => sample.ShouldRead(sample.Open(), path));
+            sample.Flip(1, path, position);
+        }
+    }
+
+    [Fact]
+    public void Only_plain_files_get_the_advice_to_upload_them()
+    {
+        using var sample = new SampleDrives("2025-encrypted");
+        var plain = Directory.CreateDirectory(Path.Join(sample.Root, "plain", "photos")).FullName;
+        Reject(plain).ShouldNotContain("rclone");
+        File.WriteAllText(Path.Join(plain, "a.jpg"), "a");
+        Reject(plain).ShouldContain("rclone copy");
+
+        sample.Delete(".minio.sys", 1);
+
+        foreach (var path in new[] { sample.PathOf(1), sample.PathOf(1, "more"), sample.Root })
+        {
+            Reject(plain, path).ShouldContain("must not be uploaded");
+            Reject(plain, path).ShouldNotContain("rclone");
+        }
+
+        string Reject(params string[] paths) => Should.Throw<InvalidDataException>(() => sample.Open(paths)).Message;
     }
 
     [Fact]
@@ -160,7 +203,7 @@ public sealed class DamagedDriveTests
         Reject(sample.Paths[..5]).ShouldContain("missing 3 of its 4 drives");
         Reject([.. sample.Paths, other.PathOf(1)]).ShouldContain("different MinIO deployments");
         Reject(other.Paths).ShouldContain("decommissioning");
-        Reject(sample.Root).ShouldContain("rclone copy");
+        Reject(sample.Root).ShouldContain("holds a .minio.sys folder");
         Reject("d{1...999}/{1...999}").ShouldContain("up to 4096 drives");
 
         File.Copy(sample.PathOf(1, DriveLayout.FormatPath), sample.PathOf(2, DriveLayout.FormatPath), overwrite: true);
