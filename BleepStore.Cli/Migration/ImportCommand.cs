@@ -284,8 +284,9 @@ internal sealed class ImportCommand(CommandBuilder cli)
             (ImportCount.DeletedAtSource, "deleted at the source"),
             (ImportCount.KeptLocal, "changed locally"),
             (ImportCount.Unverified, "not verified"),
+            (ImportCount.Expired, "expired by lifecycle rules"),
         ];
-        return verifies
+        var totals = verifies
             ? string.Create(
                 CultureInfo.InvariantCulture,
                 $"{progress[ImportCount.Compared]} versions compared ({size}), {progress[ImportCount.Failed]} differences"
@@ -294,14 +295,15 @@ internal sealed class ImportCommand(CommandBuilder cli)
                 CultureInfo.InvariantCulture,
                 $"{progress[ImportCount.Copied]} versions {would}copied ({size}), "
                     + $"{progress[ImportCount.Present]} already present, {progress[ImportCount.Failed]} failed"
-            )
-                + string.Concat(
-                    optional
-                        .Where(item => progress[item.Count] > 0)
-                        .Select(item =>
-                            string.Create(CultureInfo.InvariantCulture, $", {progress[item.Count]} {item.Text}")
-                        )
-                );
+            );
+        return totals
+            + string.Concat(
+                optional
+                    .Where(item => progress[item.Count] > 0)
+                    .Select(item =>
+                        string.Create(CultureInfo.InvariantCulture, $", {progress[item.Count]} {item.Text}")
+                    )
+            );
     }
 
     private S3Endpoint Connect(ParseResult parsed, HttpMessageHandler handler)

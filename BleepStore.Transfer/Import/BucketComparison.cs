@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Operations.Import;
+using BleepStore.S3.Rules.Configurations;
 using BleepStore.S3.Rules.Versions;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Transfer.Remote;
@@ -11,20 +12,26 @@ namespace BleepStore.Transfer.Import;
 /// Compares a source bucket with its copy. Both are read in full through the ordinary S3 API, so the result does not depend on anything that an
 /// import recorded.
 /// </summary>
-internal sealed class BucketComparison(ImportRun run, RemoteBucket source, RemoteBucket target)
+internal sealed class BucketComparison(ImportRun run, RemoteBucket source, RemoteBucket target, RemoteSettings settings)
 {
     public const string NotCompared = "not compared";
+
+    private readonly LifecycleConfiguration? _rules = FindRules(settings);
+
+    private bool IsVersioned =>
+        source.Listing.HasVersions
+        && settings
+            .Documents.GetValueOrDefault(ImportedSetting.Versioning)
+            ?.Contains("Suspended", StringComparison.Ordinal) != true;
 
     public static async Task RunAsync(ImportRun run, BucketMapping mapping, CancellationToken cancellationToken)
     {
         var source = await RemoteBucket.OpenAsync(run.Source, mapping.Source, mapping.Prefix, cancellationToken);
         var target = await RemoteBucket.OpenAsync(run.Target, mapping.Target, mapping.Prefix, cancellationToken);
-        var comparison = new BucketComparison(run, source, target);
         var server = await new TargetBucket(run.Target, mapping.Target).DescribeServerAsync(cancellationToken);
-        comparison.Compare(
-            await RemoteSettings.ReadAsync(source, mapping.Target, server, cancellationToken),
-            await RemoteSettings.ReadAsync(target, mapping.Target, server, cancellationToken)
-        );
+        var settings = await RemoteSettings.ReadAsync(source, mapping.Target, server, cancellationToken);
+        var comparison = new BucketComparison(run, source, target, settings);
+        comparison.Compare(settings, await RemoteSettings.ReadAsync(target, mapping.Target, server, cancellationToken));
         run.NoteSource(source);
         var keys = KeyJoin.JoinAsync(
             source.Listing.ListAsync(mapping.Prefix, RemoteListing.PageSize, cancellationToken),
@@ -34,6 +41,20 @@ internal sealed class BucketComparison(ImportRun run, RemoteBucket source, Remot
             cancellationToken
         );
         await run.ForEachKeyAsync(keys, pair => comparison.CompareAsync(pair, cancellationToken), cancellationToken);
+    }
+
+    private static LifecycleConfiguration? FindRules(RemoteSettings settings)
+    {
+        try
+        {
+            var document = settings.Documents.GetValueOrDefault(ImportedSetting.Lifecycle);
+            return document is null ? null : LifecycleConfiguration.Document.Read(document);
+        }
+        catch (S3Exception)
+        {
+            // The target cannot have these rules, so the comparison of the settings reports them.
+            return null;
+        }
     }
 
     private void Compare(RemoteSettings expected, RemoteSettings actual)
@@ -70,66 +91,165 @@ internal sealed class BucketComparison(ImportRun run, RemoteBucket source, Remot
 
     private async Task CompareAsync(KeyPair<RemoteVersion> pair, CancellationToken cancellationToken)
     {
-        var sourceIds = pair.Source.ConvertAll(version => version.VersionId);
         var targetIds = pair.Target.ConvertAll(version => version.VersionId);
+        var history = MergedVersion.Merge(pair.Source, pair.Target);
+        var shared = history.Where(entry => entry.IsOnBothSides).Select(entry => entry.Version.VersionId).ToList();
+        var copies = pair.Target.ToLookup(version => version.VersionId, StringComparer.Ordinal);
         if (
-            !sourceIds
-                .Intersect(targetIds, StringComparer.Ordinal)
-                .SequenceEqual(targetIds.Intersect(sourceIds, StringComparer.Ordinal), StringComparer.Ordinal)
+            !shared
+                .Distinct(StringComparer.Ordinal)
+                .SequenceEqual(targetIds.Intersect(shared, StringComparer.Ordinal), StringComparer.Ordinal)
         )
         {
             Report($"{source.Name}/{pair.Key}", "The versions are in a different order.");
         }
 
-        var originals = pair.Source.ToLookup(version => version.VersionId, StringComparer.Ordinal);
-        var copies = pair.Target.ToLookup(version => version.VersionId, StringComparer.Ordinal);
-        foreach (var id in sourceIds.Union(targetIds, StringComparer.Ordinal))
+        for (var index = 0; index < history.Count; index++)
         {
-            var subject = ImportProgress.Subject(source.Name, pair.Key, id);
-            try
+            var entry = history[index];
+            if (entry.IsOnBothSides)
             {
-                if (
-                    await FindDifferenceAsync(
-                        originals[id].FirstOrDefault(),
-                        copies[id].FirstOrDefault(),
-                        cancellationToken
-                    ) is
-                    { } difference
-                )
-                {
-                    Report(subject, difference);
-                }
+                var copy = copies[entry.Version.VersionId].First();
+                history[index] = await TryAsync(
+                    entry.Version,
+                    () => CompareAsync(entry, copy, cancellationToken),
+                    fallback: entry,
+                    cancellationToken
+                );
             }
-            catch (Exception e) when (RemoteFailures.IsFailure(e, cancellationToken))
+        }
+
+        history.RemoveAll(entry => !entry.IsAtSource && !entry.IsInTarget);
+        if (!history.TrueForAll(entry => entry.IsOnBothSides))
+        {
+            await ExplainMissingAsync(history, cancellationToken);
+        }
+    }
+
+    /// <summary>Compares a version with its copy. Returns which sides still had it, because either can expire it after the listing.</summary>
+    private async Task<MergedVersion> CompareAsync(
+        MergedVersion entry,
+        RemoteVersion copy,
+        CancellationToken cancellationToken
+    )
+    {
+        var both = await Task.WhenAll(
+            FindAsync(source, entry.Version, cancellationToken),
+            FindAsync(target, copy, cancellationToken)
+        );
+        if (both is [{ } original, { } imported])
+        {
+            run.Progress.Add(ImportCount.Compared);
+            run.Progress.Add(ImportCount.Bytes, entry.Version.Size);
+            if (ListDifferences(original, imported).ToList() is [_, ..] names)
             {
-                run.Progress.Report(ImportCount.Failed, NotCompared, subject, RemoteFailures.Describe(e));
+                Report(Subject(entry.Version), $"These properties differ: {string.Join(", ", names)}.");
+            }
+        }
+        else if (both is [null, null])
+        {
+            run.Progress.Report(
+                ImportCount.Failed,
+                NotCompared,
+                Subject(entry.Version),
+                "Both servers listed it, but neither has it now. Run the command again."
+            );
+        }
+
+        return entry with
+        {
+            IsAtSource = both[0] is not null,
+            IsInTarget = both[1] is not null,
+        };
+    }
+
+    /// <summary>Counts the versions that only one side has as expired, or else reports them.</summary>
+    private async Task ExplainMissingAsync(List<MergedVersion> history, CancellationToken cancellationToken)
+    {
+        var (expired, added) = _rules is null
+            ? ([], [])
+            : await new KeyExpirations(history, _rules, IsVersioned, run.Time.GetUtcNow(), entry =>
+                TryAsync(entry.Version, () => DescribeAsync(entry, cancellationToken), null, cancellationToken)
+            ).FindAsync();
+        var missing = history.FindAll(entry => !entry.IsOnBothSides && !added.Contains(entry));
+        var listed = history
+            .Where(entry => entry.IsAtSource)
+            .Select(entry => entry.Version.VersionId)
+            .ToHashSet(StringComparer.Ordinal);
+        foreach (var entry in missing)
+        {
+            var version = entry.Version;
+
+            // A source that lists keys out of order may still list the version.
+            if (
+                !entry.IsAtSource
+                && !listed.Contains(version.VersionId)
+                && !await TryAsync(
+                    version,
+                    () =>
+                        source.IsAbsentAsync(version.Key, version.VersionId, version.IsDeleteMarker, cancellationToken),
+                    fallback: false,
+                    cancellationToken
+                )
+            )
+            {
+                continue;
+            }
+
+            if (expired.Contains(entry))
+            {
+                run.Progress.Add(ImportCount.Expired);
+            }
+            else
+            {
+                Report(
+                    Subject(version),
+                    entry.IsAtSource ? "It is missing from the target." : "It exists only in the target."
+                );
             }
         }
     }
 
-    private async Task<string?> FindDifferenceAsync(
-        RemoteVersion? original,
-        RemoteVersion? copy,
+    private async Task<ObjectRecord?> DescribeAsync(MergedVersion entry, CancellationToken cancellationToken)
+    {
+        var bucket = entry.IsAtSource ? source : target;
+        var version = entry.Version;
+
+        // Without these permissions, S3 omits a lock from the headers.
+        if (
+            entry.IsAtSource
+            && settings.MayHaveLocks
+            && !(
+                await bucket.MayReadAsync(version, "retention", cancellationToken)
+                && await bucket.MayReadAsync(version, "legal-hold", cancellationToken)
+            )
+        )
+        {
+            throw new InvalidDataException(
+                "The credentials cannot read its lock. Grant s3:GetObjectRetention and s3:GetObjectLegalHold."
+            );
+        }
+
+        var headers = await bucket.HeadAsync(version, partNumber: null, cancellationToken);
+        return await bucket.DescribeAsync(version, headers, trustsTagCount: false, cancellationToken);
+    }
+
+    private async Task<T> TryAsync<T>(
+        RemoteVersion version,
+        Func<Task<T>> read,
+        T fallback,
         CancellationToken cancellationToken
     )
     {
-        if (original is null || copy is null)
+        try
         {
-            return copy is null ? "It is missing from the target."
-                : await source.IsAbsentAsync(copy.Key, copy.VersionId, copy.IsDeleteMarker, cancellationToken)
-                    ? "It exists only in the target."
-                : null;
+            return await read();
         }
-
-        var both = await Task.WhenAll(
-            ReadAsync(source, original, cancellationToken),
-            ReadAsync(target, copy, cancellationToken)
-        );
-        run.Progress.Add(ImportCount.Compared);
-        run.Progress.Add(ImportCount.Bytes, original.Size);
-
-        var names = ListDifferences(both[0], both[1]).ToList();
-        return names.Count == 0 ? null : $"These properties differ: {string.Join(", ", names)}.";
+        catch (Exception e) when (RemoteFailures.IsFailure(e, cancellationToken))
+        {
+            run.Progress.Report(ImportCount.Failed, NotCompared, Subject(version), RemoteFailures.Describe(e));
+            return fallback;
+        }
     }
 
     private static IEnumerable<string> ListDifferences(ReadVersion original, ReadVersion imported)
@@ -142,8 +262,8 @@ internal sealed class BucketComparison(ImportRun run, RemoteBucket source, Remot
             ("data", original.Sha256 == imported.Sha256),
             ("tags", VersionComparison.HasSameTags(version, copy)),
             ("ACL", ImportedAcl.Format(version.Acl, "") == ImportedAcl.Format(copy.Acl, "")),
-            // A version that arrived by replication gets a checksum even if its source has none. The data itself is compared.
-            ("checksum", version.Checksum is null || version.Checksum == copy.Checksum),
+            // Replication adds checksums, and some servers hide or drop them. The data itself is compared.
+            ("checksum", KindOf(version) != KindOf(copy) || version.Checksum == copy.Checksum),
             ("retention", RetentionOf(version) == RetentionOf(copy)),
             ("legal hold", IsHeld(version) == IsHeld(copy)),
             (
@@ -158,7 +278,25 @@ internal sealed class BucketComparison(ImportRun run, RemoteBucket source, Remot
         static (RetentionMode, long) RetentionOf(ObjectRecord record) =>
             (record.Lock.Mode, record.Lock.RetainUntil.ToUnixTimeMilliseconds());
 
+        static (int?, int?) KindOf(ObjectRecord record) => (record.Checksum?.Algorithm, record.Checksum?.Type);
+
         static bool IsHeld(ObjectRecord record) => record.Lock.LegalHold == LegalHold.On;
+    }
+
+    private static async Task<ReadVersion?> FindAsync(
+        RemoteBucket bucket,
+        RemoteVersion version,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            return await ReadAsync(bucket, version, cancellationToken);
+        }
+        catch (S3CallException e) when (e.Code is "NoSuchKey" or "NoSuchVersion")
+        {
+            return null;
+        }
     }
 
     private static async Task<ReadVersion> ReadAsync(
@@ -184,6 +322,9 @@ internal sealed class BucketComparison(ImportRun run, RemoteBucket source, Remot
         var record = await bucket.DescribeAsync(version, headers, trustsTagCount: false, cancellationToken);
         return new ReadVersion(record, Convert.ToHexString(hash.GetHashAndReset()));
     }
+
+    private string Subject(RemoteVersion version) =>
+        ImportProgress.Subject(source.Name, version.Key, version.VersionId);
 
     private void Report(string subject, string reason) =>
         run.Progress.Report(ImportCount.Failed, "different", subject, reason);

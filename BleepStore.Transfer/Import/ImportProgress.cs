@@ -21,6 +21,9 @@ internal enum ImportCount
     /// <summary>Copied versions whose data could not be compared with an ETag or checksum.</summary>
     Unverified,
 
+    /// <summary>Versions that only one side has, because the source's lifecycle rules made them due for deletion.</summary>
+    Expired,
+
     /// <summary>Problems of any kind. If this count is not zero, the command fails.</summary>
     Failed,
 }
