@@ -1,3 +1,4 @@
+using BleepStore.Cluster.Peers;
 using BleepStore.Storage;
 
 namespace BleepStore.Cluster.Disks;
@@ -78,6 +79,9 @@ internal sealed class PeerCall(PeerLink link, PeerConnection connection) : IDisp
 
     /// <summary>True if the call timed out, was canceled, or was aborted because the peer went offline.</summary>
     public bool IsAborted => _limit.IsCancellationRequested;
+
+    /// <summary>How long the peer waited for its disk before it responded.</summary>
+    public TimeSpan DiskTime => DiskProtocol.ReadDiskTime(_response!);
 
     public void StartTimeout() => _limit.CancelAfter(StallTimeout);
 

@@ -72,6 +72,9 @@ internal sealed partial class PeerLink : IAsyncDisposable
         };
         _http = new HttpClient(handler) { BaseAddress = peer.Blobs, Timeout = PollTimeout };
         Pace = new NodePace(time, () => owner.Links.Select(static link => link.Pace));
+
+        // The window uses the system's clock, because it measures a real link.
+        Repairs = new RepairWindow(TimeProvider.System, () => owner.Links.Select(static link => link.Repairs));
         Schedule = new PollSchedule(unchecked((uint)HashCode.Combine(owner.Self, peer)));
         _loop = (owner.Jobs ?? new JobRunner(time)).RunAsync(
             Job.Every("peer_polling", Tick, StepAsync) with
@@ -90,6 +93,8 @@ internal sealed partial class PeerLink : IAsyncDisposable
     public PollSchedule Schedule { get; }
 
     public NodePace Pace { get; }
+
+    public RepairWindow Repairs { get; }
 
     /// <summary>The peer's latest report, or null if it has not sent one.</summary>
     public NodeDisks? Report { get; private set; }

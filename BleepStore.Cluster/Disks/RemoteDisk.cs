@@ -91,6 +91,42 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
         long offset,
         long length,
         CancellationToken cancellationToken
+    ) => await OpenRangeAsync(shard, offset, length, cancellationToken);
+
+    public async ValueTask<Stream?> OpenForRepairAsync(
+        Shard shard,
+        long offset,
+        long length,
+        CancellationToken cancellationToken
+    )
+    {
+        RepairStream? stream = new(this, link.Repairs, shard, offset, offset + length);
+        try
+        {
+            if (!await stream.TryOpenAsync(cancellationToken))
+            {
+                return null;
+            }
+
+            var opened = stream;
+            stream = null;
+            return opened;
+        }
+        finally
+        {
+            if (stream is not null)
+            {
+                await stream.DisposeAsync();
+            }
+        }
+    }
+
+    /// <inheritdoc cref="OpenAsync"/>
+    public async ValueTask<RangeStream?> OpenRangeAsync(
+        Shard shard,
+        long offset,
+        long length,
+        CancellationToken cancellationToken
     )
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
@@ -317,7 +353,7 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
     /// Reads a byte range of a shard. If the response ends early, the stream requests the rest of the range. The peer then either sends the
     /// remaining bytes or returns the error that ended the first response.
     /// </summary>
-    private sealed class RangeStream(
+    internal sealed class RangeStream(
         RemoteDisk disk,
         Shard shard,
         PeerCall first,
@@ -330,6 +366,9 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
         private readonly NodePace? _pace = end - start >= DiskProtocol.ChunkSize ? disk.Pace : null;
         private PeerCall _call = first;
         private long _position = start;
+
+        /// <inheritdoc cref="PeerCall.DiskTime"/>
+        public TimeSpan DiskTime => _call.DiskTime;
 
         public override async ValueTask<int> ReadAsync(
             Memory<byte> buffer,

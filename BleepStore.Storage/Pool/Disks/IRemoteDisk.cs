@@ -19,6 +19,10 @@ internal interface IRemoteDisk : IDisk
     Task SearchAsync(IReadOnlyList<DiskId> disks, CancellationToken cancellationToken) =>
         throw new NotSupportedException();
 
+    /// <summary>Like <see cref="IDisk.OpenAsync"/>, but the stream leaves room on the link for other traffic.</summary>
+    ValueTask<Stream?> OpenForRepairAsync(Shard shard, long offset, long length, CancellationToken cancellationToken) =>
+        OpenAsync(shard, offset, length, cancellationToken);
+
     /// <summary>Has the disk's node run a job, and returns the result of <see cref="BlobRepairer.RunAsync"/>.</summary>
     /// <exception cref="IOException">The job failed, or its outcome is unknown.</exception>
     ValueTask<bool> RunAsync(RepairJob job, CancellationToken cancellationToken);

@@ -238,7 +238,8 @@ internal sealed class BlobRepairer(PoolContext pool)
                     blob.Length,
                     index => damaged[index] = true,
                     pool.Time,
-                    cancellationToken
+                    cancellationToken,
+                    isRepair: true
                 )
                 : null;
             if (content is not null)

@@ -46,6 +46,9 @@ internal sealed class ShardCursor(int index, Slot slot, Shard shard, IDisk? disk
 
     public int Index => index;
 
+    /// <summary>True if the frames are read for a repair or move, which no client waits for.</summary>
+    public bool IsRepair { get; init; }
+
     public IDisk? Disk => disk;
 
     public bool IsLocal => disk is ILocalDisk;
@@ -68,6 +71,9 @@ internal sealed class ShardCursor(int index, Slot slot, Shard shard, IDisk? disk
 
     /// <summary>The timestamp at which the latest fetch started.</summary>
     public long StartedAt { get; private set; }
+
+    /// <summary>How long the latest fetch may take before it is late.</summary>
+    public TimeSpan HedgeDelay { get; private set; }
 
     /// <summary>The latest error, if any.</summary>
     public Exception? Failure { get; private set; }
@@ -92,6 +98,8 @@ internal sealed class ShardCursor(int index, Slot slot, Shard shard, IDisk? disk
     {
         _stripe = stripe;
         StartedAt = time.GetTimestamp();
+        HedgeDelay =
+            _stream is IPacedContent && IsAt(stripe) ? StripeFetcher.PacedHedgeDelay : StripeFetcher.HedgeDelay;
         _state = FrameState.Pending;
         _abort ??= new CancellationTokenSource();
         _fetch = FetchAsync(stripe, lastStripe, _abort.Token);
@@ -174,7 +182,10 @@ internal sealed class ShardCursor(int index, Slot slot, Shard shard, IDisk? disk
                 await CloseAsync();
                 _position = stripe * Frames.Size;
                 _end = Math.Min(shard.Length, (lastStripe + 1) * Frames.Size);
-                _stream = await disk!.OpenAsync(shard, _position, _end - _position, cancellationToken);
+                _stream =
+                    IsRepair && disk is IRemoteDisk remote
+                        ? await remote.OpenForRepairAsync(shard, _position, _end - _position, cancellationToken)
+                        : await disk!.OpenAsync(shard, _position, _end - _position, cancellationToken);
             }
 
             if (_stream is null)

@@ -30,7 +30,8 @@ internal sealed class ShardReader : ReadOnlyStream
         long offset,
         long length,
         Action<int> onDamage,
-        TimeProvider time
+        TimeProvider time,
+        bool isRepair
     )
     {
         _code = placement.Code;
@@ -46,7 +47,8 @@ internal sealed class ShardReader : ReadOnlyStream
             findDisk,
             RangeOf(Math.Max(0, _end - 1) / StripeSize),
             onDamage,
-            time
+            time,
+            isRepair
         );
         _decoder = new StripeDecoder(_fetcher, _code.Data);
     }
@@ -65,6 +67,7 @@ internal sealed class ShardReader : ReadOnlyStream
     /// Called once with the index of each shard that is found to be corrupt or absent. It is not called for shards that the placement
     /// already marks as suspect.
     /// </param>
+    /// <param name="isRepair">True to open remote shards with <see cref="IRemoteDisk.OpenForRepairAsync"/>.</param>
     /// <exception cref="StorageUnavailableException">Too few shards are readable, and a disk is offline or unknown.</exception>
     /// <exception cref="BlobCorruptException">Too few shards are intact, although all disks responded.</exception>
     public static async ValueTask<Stream?> OpenAsync(
@@ -76,14 +79,15 @@ internal sealed class ShardReader : ReadOnlyStream
         long length,
         Action<int> onDamage,
         TimeProvider time,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        bool isRepair = false
     )
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
         ArgumentOutOfRangeException.ThrowIfNegative(length);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(length, blobLength - offset);
 #pragma warning disable CA2000 // The caller disposes the stream, or this method does if it cannot be opened.
-        var reader = new ShardReader(blob, blobLength, placement, findDisk, offset, length, onDamage, time);
+        var reader = new ShardReader(blob, blobLength, placement, findDisk, offset, length, onDamage, time, isRepair);
 #pragma warning restore CA2000
         var isLoaded = false;
         try

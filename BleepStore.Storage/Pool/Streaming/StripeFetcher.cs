@@ -20,6 +20,9 @@ internal sealed class StripeFetcher : IAsyncDisposable
     /// <summary>The time after which a pending frame counts as late, and other shards are fetched in parallel.</summary>
     public static readonly TimeSpan HedgeDelay = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>The same for later frames of an <see cref="IPacedContent"/>. A second shard would only double the traffic on a full link.</summary>
+    public static readonly TimeSpan PacedHedgeDelay = TimeSpan.FromSeconds(10);
+
     private readonly Wakeup _changed = new(resumeInline: true);
     private readonly BlobId _blob;
     private readonly int _dataShards;
@@ -44,7 +47,8 @@ internal sealed class StripeFetcher : IAsyncDisposable
         Func<DiskId, IDisk?> findDisk,
         StripeRange last,
         Action<int> onDamage,
-        TimeProvider time
+        TimeProvider time,
+        bool isRepair
     )
     {
         _blob = blob;
@@ -65,7 +69,10 @@ internal sealed class StripeFetcher : IAsyncDisposable
                 slot.IsMissing ? null : findDisk(slot.Disk),
                 _changed,
                 time
-            );
+            )
+            {
+                IsRepair = isRepair,
+            };
         }
 
         _hasLocalSubstitute =
@@ -179,7 +186,7 @@ internal sealed class StripeFetcher : IAsyncDisposable
     }
 
     private bool IsLate(ShardCursor cursor) =>
-        _states[cursor.Index] == FrameState.Pending && _time.GetElapsedTime(cursor.StartedAt) >= HedgeDelay;
+        _states[cursor.Index] == FrameState.Pending && _time.GetElapsedTime(cursor.StartedAt) >= cursor.HedgeDelay;
 
     private void RememberBypassedDisks()
     {
@@ -206,7 +213,7 @@ internal sealed class StripeFetcher : IAsyncDisposable
                 continue;
             }
 
-            var left = HedgeDelay - _time.GetElapsedTime(cursor.StartedAt);
+            var left = cursor.HedgeDelay - _time.GetElapsedTime(cursor.StartedAt);
             if (left > TimeSpan.Zero)
             {
                 next = next < left ? next : left;
@@ -340,7 +347,10 @@ internal sealed class StripeFetcher : IAsyncDisposable
                 Timeout.InfiniteTimeSpan,
                 Timeout.InfiniteTimeSpan
             );
-            _timer.Change(TimeSpan.FromMilliseconds(Math.Ceiling(due.TotalMilliseconds)), Timeout.InfiniteTimeSpan);
+            _timer.Change(
+                TimeSpan.FromMilliseconds(Math.Ceiling(Math.Min(due.TotalMilliseconds, HedgeDelay.TotalMilliseconds))),
+                Timeout.InfiniteTimeSpan
+            );
         }
     }
 
