@@ -9,6 +9,7 @@
 # Environment variables:
 #   SERVER=FILE         Measure this bleepstore executable instead of building one.
 #   BENCHMARKS=FILE     Use this BleepStore.Benchmarks executable instead of building one.
+#   BASELINE=FILE       Also compare with this bleepstore executable, in the parts from single to links-slow.
 set -euo pipefail
 
 if [[ ${1:-} == --help || ${1:-} == -h ]]; then
@@ -70,6 +71,9 @@ status=0
 for part in "$@"; do
     printf '\n## %s\n\n' "$part"
     read -ra arguments <<< "${commands[$part]}"
+    if [[ -n ${BASELINE:-} && ${arguments[0]} =~ ^(peers|jobs)$ ]]; then
+        arguments+=(--baseline "$(realpath -e "$BASELINE")")
+    fi
     (cd "$work" && "$benchmarks" "${arguments[@]}" --server "$server") || status=1
 done
 exit "$status"

@@ -15,6 +15,18 @@ internal sealed class JobsCommand : Command
         Description = "Size of the large file",
     };
     private readonly PositiveOption<int> _rounds = new("--rounds", "Number of interleaved rounds", 3);
+    private readonly PositiveOption<int> _shortRounds = new(
+        "--short-rounds",
+        "Number of rounds for jobs of under two seconds",
+        9
+    );
+    private readonly Option<string[]> _only = new("--only")
+    {
+        HelpName = "NAMES",
+        Description =
+            "Comma-separated jobs to run, such as download,download-cold. The jobs that upload their objects also run",
+        CustomParser = result => result.Tokens.SelectMany(token => token.Value.Split(',')).ToArray(),
+    };
     private readonly Option<bool> _secure = new("--secure")
     {
         Description = "Use TLS and SSE-S3 (one node, without Garage)",
@@ -42,6 +54,8 @@ internal sealed class JobsCommand : Command
         Options.Add(_files);
         Options.Add(_largeSize);
         Options.Add(_rounds);
+        Options.Add(_shortRounds);
+        Options.Add(_only);
         Options.Add(_secure);
         Options.Add(_links);
         Options.Add(_otherCode);
@@ -61,6 +75,14 @@ internal sealed class JobsCommand : Command
             throw new LoadException("--links needs three positive speeds, such as 200 200 20.");
         }
 
+        using var files = new JobFiles(parsed.GetValue(_files), parsed.GetValue(_largeSize), setup.Links.Count);
+        var plan = new JobPlan(parsed.GetValue(_only) ?? [], parsed.GetValue(_rounds), parsed.GetValue(_shortRounds));
+        var names = ClientJob.CreateAll(files, setup).Select(job => job.Name).ToArray();
+        if (plan.Only.Except(names, StringComparer.Ordinal).FirstOrDefault() is { } unknown)
+        {
+            throw new LoadException($"Unknown job '{unknown}'. The jobs are {string.Join(", ", names)}.");
+        }
+
         // Report a missing client before starting the stores.
         await ExternalCommand.RunAsync(JobComparison.Client, ["version"], cancellationToken);
         return await _stores.RunAsync(parsed, setup, CompareAsync, cancellationToken);
@@ -69,9 +91,8 @@ internal sealed class JobsCommand : Command
         {
             var output = parsed.InvocationConfiguration.Output;
             await output.WriteLineAsync(string.Join(", ", stores.Select(store => $"{store.Name} {store.Version}")));
-            using var files = new JobFiles(parsed.GetValue(_files), parsed.GetValue(_largeSize), setup.Links.Count);
             var comparison = new JobComparison(stores, shape, setup, files, output);
-            return await comparison.RunAsync(parsed.GetValue(_rounds), cancellationToken);
+            return await comparison.RunAsync(plan, cancellationToken);
         }
     }
 }

@@ -18,6 +18,11 @@ internal sealed class StoreOptions
         HelpName = "FILE",
         Description = "Server executable (default: the one from this build)",
     };
+    private readonly Option<FileInfo> _baseline = new("--baseline")
+    {
+        HelpName = "FILE",
+        Description = "Also compare with this server executable, such as the previous release",
+    };
     private readonly Option<FileInfo> _minio = new("--minio")
     {
         HelpName = "FILE",
@@ -44,6 +49,7 @@ internal sealed class StoreOptions
         Option[] options =
         [
             _server.AcceptExistingOnly(),
+            _baseline.AcceptExistingOnly(),
             _minio.AcceptExistingOnly(),
             _garage.AcceptExistingOnly(),
             _minioOnly,
@@ -114,37 +120,25 @@ internal sealed class StoreOptions
             others.Add(await peers.StartGarageAsync(garage, garageHosts, cancellationToken));
         }
 
-        await using var deployment = new Deployment(program)
-        {
-            Certificate = setup.IsSecure ? peers.Certificate : null,
-        };
-        var version = (await ExternalCommand.RunAsync(program, ["--version"], cancellationToken)).Split(' ')[^1];
-        var own = new ComparedStore(
-            "BleepStore",
-            $"{version} ({ServerBuild.Describe(program)}{(code is null ? "" : ", " + code)})",
-            await StartAsync(code)
-        )
-        {
-            DataDirectory = deployment.DataDirectory,
-            CertificateFile = deployment.Certificate?.CertificateFile,
-        };
+        var certificate = setup.IsSecure ? peers.Certificate : null;
+        await using var deployment = new Deployment(program) { Certificate = certificate };
         List<ComparedStore> stores =
         [
-            own,
+            await StartAsync("BleepStore", deployment, program, code),
             .. others.Select(other => other with { DataDirectory = peers.DataDirectory }),
         ];
         if (setup.OtherCode is { } otherCode)
         {
-            var servers = await StartAsync(otherCode);
-            stores.Add(
-                own with
-                {
-                    Name = $"BleepStore {otherCode}",
-                    Version = version,
-                    Nodes = servers,
-                    IsReference = true,
-                }
-            );
+            var other = await StartAsync($"BleepStore {otherCode}", deployment, program, otherCode);
+            stores.Add(other with { IsReference = true });
+        }
+
+        var baseline = parsed.GetValue(_baseline)?.FullName;
+        await using var baselineDeployment = new Deployment(baseline ?? program) { Certificate = certificate };
+        if (baseline is not null)
+        {
+            var other = await StartAsync("Baseline", baselineDeployment, baseline, code);
+            stores.Add(other with { IsReference = true, IsBaseline = true });
         }
 
         var shape = nodes switch
@@ -155,17 +149,31 @@ internal sealed class StoreOptions
         };
         return await compare(stores, shape) ? 0 : 1;
 
-        async Task<IReadOnlyList<ScaleServer>> StartAsync(string? clusterCode)
+        async Task<ComparedStore> StartAsync(string name, Deployment target, string server, string? clusterCode)
+        {
+            var version = (await ExternalCommand.RunAsync(server, ["--version"], cancellationToken)).Split(' ')[^1];
+            return new ComparedStore(
+                name,
+                $"{version} ({ServerBuild.Describe(server)}{(clusterCode is null ? "" : ", " + clusterCode)})",
+                await StartNodesAsync(target, clusterCode)
+            )
+            {
+                DataDirectory = target.DataDirectory,
+                CertificateFile = certificate?.CertificateFile,
+            };
+        }
+
+        async Task<IReadOnlyList<ScaleServer>> StartNodesAsync(Deployment target, string? clusterCode)
         {
             if (hasPool)
             {
-                return [await deployment.StartPoolAsync(storesAllInPool: false, cancellationToken)];
+                return [await target.StartPoolAsync(storesAllInPool: false, cancellationToken)];
             }
 
             var hosts = await network.AddHostsAsync(cancellationToken);
             return nodes == 1
-                ? [await deployment.StartSingleAsync(cancellationToken)]
-                : await deployment.StartClusterAsync(nodes, cancellationToken, clusterCode, hosts);
+                ? [await target.StartSingleAsync(cancellationToken)]
+                : await target.StartClusterAsync(nodes, cancellationToken, clusterCode, hosts);
         }
     }
 }

@@ -3,8 +3,10 @@ using BleepStore.Benchmarks.Peers;
 namespace BleepStore.Benchmarks.Jobs;
 
 /// <summary>One s5cmd command, and one table row. Each target is a ratio of BleepStore's speed to that of the faster peer.</summary>
+/// <param name="Name">The name for <c>--only</c>.</param>
 /// <param name="Arguments">Returns the command's arguments for the URL of the round's folder and the index of the client's node.</param>
 internal sealed record ClientJob(
+    string Name,
     string Title,
     double? NodeTarget,
     double? ClusterTarget,
@@ -13,6 +15,9 @@ internal sealed record ClientJob(
 {
     /// <summary>The target for the first round of the first job.</summary>
     public const double StartupTarget = 1.2;
+
+    /// <summary>The name of the job that creates this job's objects, or null.</summary>
+    public string? Needs { get; private init; }
 
     /// <summary>True if the job writes <see cref="JobFiles.Downloads"/>.</summary>
     public bool DownloadsTree { get; private init; }
@@ -31,21 +36,29 @@ internal sealed record ClientJob(
     {
         var size = FormattableString.Invariant($"{files.LargeBytes >> 20:n0} MiB");
         ClientJob uploadTree = new(
+            "upload-tree",
             FormattableString.Invariant($"Upload {files.Count:n0} mixed files"),
             null,
             null,
             static (url, _) => ["cp", $"{JobFiles.Tree}/", $"{url}/tree/"]
         );
-        ClientJob downloadTree = new("Download them", 1, 1.3, static (url, _) =>
+        ClientJob downloadTree = new("download-tree", "Download them", 1, 1.3, static (url, _) =>
             ["cp", $"{url}/tree/*", $"{JobFiles.Downloads}/"]
         )
         {
+            Needs = uploadTree.Name,
             DownloadsTree = true,
         };
-        ClientJob upload = new($"Upload {size}", 1.1, 1, static (url, _) => ["cp", JobFiles.Large, $"{url}/large"]);
-        ClientJob download = new("Download it", 1.1, 1, static (url, _) => ["cat", $"{url}/large"]);
-        ClientJob copy = new("Copy it", 1.5, 1, static (url, _) => ["cp", $"{url}/large", $"{url}/copy"])
+        ClientJob upload = new("upload", $"Upload {size}", 1.1, 1, static (url, _) =>
+            ["cp", JobFiles.Large, $"{url}/large"]
+        );
+        ClientJob download = new("download", "Download it", 1.1, 1, static (url, _) => ["cat", $"{url}/large"])
         {
+            Needs = upload.Name,
+        };
+        ClientJob copy = new("copy", "Copy it", 1.5, 1, static (url, _) => ["cp", $"{url}/large", $"{url}/copy"])
+        {
+            Needs = upload.Name,
             IsComparedWithMinio = true,
         };
         if (!setup.HasLinks)
@@ -53,15 +66,28 @@ internal sealed record ClientJob(
             return
             [
                 uploadTree,
-                new("Sync them without changes", null, null, static (url, _) =>
+                new("sync", "Sync them without changes", null, null, static (url, _) =>
                     ["sync", "--size-only", $"{JobFiles.Tree}/", $"{url}/tree/"]
-                ),
+                )
+                {
+                    Needs = uploadTree.Name,
+                },
                 downloadTree,
-                new("Rename them", null, null, static (url, _) => ["mv", $"{url}/tree/*", $"{url}/moved/"]),
-                new("Delete them", null, null, static (url, _) => ["rm", $"{url}/moved/*"]),
+                new("rename", "Rename them", null, null, static (url, _) => ["mv", $"{url}/tree/*", $"{url}/moved/"])
+                {
+                    Needs = uploadTree.Name,
+                },
+                new("delete", "Delete them", null, null, static (url, _) => ["rm", $"{url}/moved/*"])
+                {
+                    Needs = "rename",
+                },
                 upload,
                 download,
-                new("Download it with a cold cache", null, null, download.Arguments) { IsCold = true },
+                new("download-cold", "Download it with a cold cache", null, null, download.Arguments)
+                {
+                    Needs = upload.Name,
+                    IsCold = true,
+                },
                 copy,
             ];
         }
@@ -71,13 +97,20 @@ internal sealed record ClientJob(
             upload,
             download,
             copy,
-            new(FormattableString.Invariant($"Upload {files.PhotoCount:n0} photos"), null, null, static (url, _) =>
-                ["cp", $"{JobFiles.Photos}/", $"{url}/photos/"]
+            new(
+                "upload-photos",
+                FormattableString.Invariant($"Upload {files.PhotoCount:n0} photos"),
+                null,
+                null,
+                static (url, _) => ["cp", $"{JobFiles.Photos}/", $"{url}/photos/"]
             ),
             uploadTree,
             downloadTree,
-            new("Rename the photos", null, null, static (url, _) => ["mv", $"{url}/photos/*", $"{url}/moved/"])
+            new("rename-photos", "Rename the photos", null, null, static (url, _) =>
+                ["mv", $"{url}/photos/*", $"{url}/moved/"]
+            )
             {
+                Needs = "upload-photos",
                 IsComparedWithMinio = true,
             },
         ];
@@ -91,16 +124,17 @@ internal sealed record ClientJob(
         return
         [
             .. jobs,
-            new($"Upload {size} through all nodes", null, null, static (url, node) =>
+            new("upload-all", $"Upload {size} through all nodes", null, null, static (url, node) =>
                 ["cp", JobFiles.ShareOf(node), $"{url}/"]
             )
             {
                 UsesEveryNode = true,
             },
-            new("Download it through all nodes", null, null, static (url, node) =>
+            new("download-all", "Download it through all nodes", null, null, static (url, node) =>
                 ["cat", $"{url}/{JobFiles.ShareOf(node)}"]
             )
             {
+                Needs = "upload-all",
                 UsesEveryNode = true,
             },
         ];

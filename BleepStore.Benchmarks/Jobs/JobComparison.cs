@@ -27,44 +27,49 @@ internal sealed class JobComparison(
     private readonly ProgressLine _progress = new(output);
 
     /// <summary>Measures the jobs. Returns false if one failed.</summary>
-    public async Task<bool> RunAsync(int rounds, CancellationToken cancellationToken)
+    public async Task<bool> RunAsync(JobPlan plan, CancellationToken cancellationToken)
     {
         await Task.Delay(IdleTime, cancellationToken);
         var idle = stores.Select(store => FormatMemory(store, ProcessUsage.Resident)).ToArray();
         var allocated = stores.Select(store => FormatMemory(store, ProcessUsage.Allocated)).ToArray();
-        var jobs = ClientJob.CreateAll(files, setup);
-        var times = jobs.Select(_ => stores.Select(_ => new List<Timing>()).ToArray()).ToArray();
-        for (var round = 1; round <= rounds; round++)
+        var jobs = plan.Select(ClientJob.CreateAll(files, setup));
+        var times = jobs.ToDictionary(job => job, _ => stores.Select(_ => new List<Timing>()).ToArray());
+        for (var round = 1; round <= plan.Rounds; round++)
         {
-            files.Write(round);
-            foreach (var (job, results) in jobs.Zip(times))
-            {
-                foreach (var (store, timings) in stores.Zip(results))
-                {
-                    _progress.Show(Text($"Round {round}: {job.Title}, {store.Name}"));
-                    timings.Add(await TimeAsync(store, job, round, cancellationToken));
-                }
-            }
+            await RunRoundAsync(round, jobs, times, cancellationToken);
+        }
+
+        var shortJobs = JobPlan.WithPrerequisites(jobs, job => times[job].Any(IsShort));
+        for (var round = plan.Rounds + 1; round <= plan.ShortRounds && shortJobs.Length > 0; round++)
+        {
+            await RunRoundAsync(round, shortJobs, times, cancellationToken);
         }
 
         _progress.Clear();
         var cost = setup.HasLinks ? "MiB on the busiest link" : "server CPU";
-        WriteHeader($"Seconds, median ± half the range ({cost})", "Ratio to the faster peer", "Target");
-        WriteJob(
-            $"{jobs[0].Title}, first after startup",
-            [.. times[0].Select(timings => timings[..1])],
-            ClientJob.StartupTarget
+        WriteHeader(
+            $"Seconds, median ± half the range ({cost})",
+            [.. StoreRanking.Headers(stores), "Target", "Rounds"]
         );
-        foreach (var (job, results) in jobs.Zip(times))
+        if (jobs[0].Name == "upload-tree")
         {
-            WriteJob(job.Title, results, job.TargetOf(shape), job.IsComparedWithMinio);
+            WriteJob(
+                $"{jobs[0].Title}, first after startup",
+                [.. times[jobs[0]].Select(timings => timings[..1])],
+                ClientJob.StartupTarget
+            );
+        }
+
+        foreach (var job in jobs)
+        {
+            WriteJob(job.Title, times[job], job.TargetOf(shape), job.IsComparedWithMinio);
         }
 
         WriteHeader("Resident memory per node in MiB");
         WriteRow(["Idle after startup", .. idle]);
         WriteRow(["The same, without mapped files", .. allocated]);
         WriteRow(["Peak", .. stores.Select(store => FormatMemory(store, ProcessUsage.Peak))]);
-        return !times.SelectMany(results => results).Any(HasFailed);
+        return !times.Values.SelectMany(results => results).Any(HasFailed);
     }
 
     private static string Text(FormattableString text) => FormattableString.Invariant(text);
@@ -80,6 +85,9 @@ internal sealed class JobComparison(
 
     private static bool HasFailed(List<Timing> timings) => timings.Contains(Timing.Failed);
 
+    private static bool IsShort(List<Timing> timings) =>
+        Median(timings.Select(timing => timing.Seconds)) < JobPlan.ShortSeconds;
+
     /// <summary>Waits for background transfers, so that their bytes count toward the job that caused them.</summary>
     private static async Task WaitForQuietLinksAsync(ComparedStore store, CancellationToken cancellationToken)
     {
@@ -90,6 +98,24 @@ internal sealed class JobComparison(
             before = store.ReadTraffic().Sum();
             await Task.Delay(QuietInterval, cancellationToken);
         } while (store.ReadTraffic().Sum() - before >= QuietBytes && Stopwatch.GetElapsedTime(started) < QuietTimeout);
+    }
+
+    private async Task RunRoundAsync(
+        int round,
+        ClientJob[] jobs,
+        Dictionary<ClientJob, List<Timing>[]> times,
+        CancellationToken cancellationToken
+    )
+    {
+        files.Write(round);
+        foreach (var job in jobs)
+        {
+            foreach (var (store, timings) in stores.Zip(times[job]).Shuffle())
+            {
+                _progress.Show(Text($"Round {round}: {job.Title}, {store.Name}"));
+                timings.Add(await TimeAsync(store, job, round, cancellationToken));
+            }
+        }
     }
 
     private string Format(List<Timing> timings, double? median)
@@ -145,6 +171,7 @@ internal sealed class JobComparison(
     )
     {
         files.DeleteDownloads();
+        await JitWarmup.WaitUntilIdleAsync(output, cancellationToken);
 
         // Keep the previous job's dirty pages from slowing this one.
         await ExternalCommand.RunAsync("sync", ["--file-system", files.Root], cancellationToken);
@@ -206,19 +233,16 @@ internal sealed class JobComparison(
                 HasFailed(timings) ? (double?)null : Median(timings.Select(timing => timing.Seconds))
             ),
         ];
-        var peers = medians.Where((_, index) => index > 0 && !stores[index].IsReference);
-        var ratio = (isComparedWithMinio ? medians[1] : peers.Min()) / medians[0];
-        var baseline = isComparedWithMinio ? " × MinIO" : "";
-        var missed = ratio < target ? " (**missed**)" : "";
+        var ranking = new StoreRanking(
+            stores,
+            [.. results.Select(timings => timings.Select(timing => 1 / timing.Seconds))],
+            isComparedWithMinio
+        );
+        var missed = ranking.ToPeer?.Value < target ? " (**missed**)" : "";
 
         // The targets apply to unencrypted jobs on loopback.
         var verdict = target is null || setup.IsSecure || setup.HasLinks ? "" : Text($"≥ {target}{missed}");
-        WriteRow([
-            title,
-            .. results.Zip(medians, Format),
-            ratio is null ? "" : Text($"{ratio:0.00}{baseline}"),
-            verdict,
-        ]);
+        WriteRow([title, .. results.Zip(medians, Format), .. ranking.Cells, verdict, Text($"{results[0].Count}")]);
     }
 
     private void WriteHeader(string title, params string[] lastColumns)

@@ -12,6 +12,7 @@ internal static class JitWarmup
 
     private static readonly TimeSpan Step = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan IdleLimit = TimeSpan.FromSeconds(30);
 
     /// <summary>
     /// Repeats a load until it leaves the JIT compiler threads of this process and its children nearly idle. Returns false if the time limit
@@ -39,6 +40,24 @@ internal static class JitWarmup
         return quiet == QuietSteps;
 
         bool HasTime() => Stopwatch.GetElapsedTime(started) < limit;
+    }
+
+    /// <summary>
+    /// Waits until the JIT compiler threads of this process and its children are idle, so that they do not slow the next store. Sends no load.
+    /// </summary>
+    /// <param name="output">Receives a warning if the compilers are still busy after 30 seconds.</param>
+    public static async Task WaitUntilIdleAsync(TextWriter output, CancellationToken cancellationToken)
+    {
+        int[] processIds = [.. ProcessUsage.WithChildren(Environment.ProcessId)];
+        var started = Stopwatch.GetTimestamp();
+        while (!await IsQuietAsync(processIds, () => Task.Delay(Pause, cancellationToken), Pause / 10))
+        {
+            if (Stopwatch.GetElapsedTime(started) >= IdleLimit)
+            {
+                await output.WriteLineAsync("The JIT compiler is still busy, and may slow the next measurement.");
+                return;
+            }
+        }
     }
 
     private static async Task<bool> IsQuietAsync(int[] processIds, Func<Task> runAsync, TimeSpan maxCpu)

@@ -32,18 +32,18 @@ internal sealed class PeerComparison(
         var errors = new List<string>();
         foreach (var row in rows)
         {
-            var probes = stores.Select(store => new Probe(store, row, duration)).ToArray();
+            var probes = stores.Select(store => new Probe(store, row)).ToArray();
             _progress.Show($"{row.Title}: waiting for JIT compilation");
-            var isWarm = await JitWarmup.RunAsync(
-                time => probes[0].SendAsync(TimeSpan.Zero, time, minRequests: 0, static _ => { }, cancellationToken),
-                jitLimit
-            );
-            var measured = await InterleavedRounds.RunAsync(
-                probes,
-                rounds,
-                text => _progress.Show($"{row.Title}: {text}"),
-                cancellationToken
-            );
+            var isWarm = true;
+            foreach (var probe in probes.Where((_, index) => index == 0 || stores[index].IsBaseline))
+            {
+                isWarm &= await JitWarmup.RunAsync(
+                    time => probe.SendAsync(TimeSpan.Zero, time, minRequests: 0, static _ => { }, cancellationToken),
+                    jitLimit
+                );
+            }
+
+            var measured = await MeasureAsync(row, probes, cancellationToken);
             errors.AddRange(
                 stores
                     .Select(store => (store.Name, Result: LoadResult.MedianOf(measured[store.Name])))
@@ -63,7 +63,35 @@ internal sealed class PeerComparison(
         return errors.Count == 0;
     }
 
-    private sealed class Probe(ComparedStore store, PeerRow row, TimeSpan roundTime) : IProbe
+    private async Task<Dictionary<string, List<LoadResult>>> MeasureAsync(
+        PeerRow row,
+        Probe[] probes,
+        CancellationToken cancellationToken
+    )
+    {
+        var measured = probes.ToDictionary(probe => probe.Name, _ => new List<LoadResult>(), StringComparer.Ordinal);
+        for (var round = 1; round <= rounds; round++)
+        {
+            foreach (var probe in probes.Shuffle())
+            {
+                var label = FormattableString.Invariant($"{row.Title}: {probe.Name}, round {round} of {rounds}");
+                _progress.Show(label);
+                await JitWarmup.WaitUntilIdleAsync(output, cancellationToken);
+                var result = await probe.SendAsync(
+                    duration / 3,
+                    duration,
+                    MinRequests,
+                    rate => _progress.Show($"{label}: {rate}"),
+                    cancellationToken
+                );
+                measured[probe.Name].Add(result);
+            }
+        }
+
+        return measured;
+    }
+
+    private sealed class Probe(ComparedStore store, PeerRow row)
     {
         private const int PreparationConnections = 16;
 
@@ -73,9 +101,6 @@ internal sealed class PeerComparison(
         ];
 
         public string Name => store.Name;
-
-        public Task<LoadResult> RunAsync(bool isFirst, Action<string> progress, CancellationToken cancellationToken) =>
-            SendAsync(roundTime / 3, roundTime, MinRequests, progress, cancellationToken);
 
         public async Task<LoadResult> SendAsync(
             TimeSpan warmup,

@@ -23,6 +23,9 @@ internal sealed record ComparedStore(string Name, string Version, IReadOnlyList<
     /// <summary>True if the store is only shown, and does not count toward the ratio.</summary>
     public bool IsReference { get; init; }
 
+    /// <summary>True for another build of BleepStore, which gets a ratio of its own.</summary>
+    public bool IsBaseline { get; init; }
+
     /// <summary>A directory that contains the store's data.</summary>
     public string DataDirectory { get; init; } = "";
 

@@ -13,7 +13,10 @@ internal sealed class PeerTables(IReadOnlyList<ComparedStore> stores, TextWriter
     public void WriteStart()
     {
         output.WriteLine(string.Join(", ", stores.Select(store => $"{store.Name} {store.Version}")));
-        WriteHeader("Requests per second ± half the range (CPU per request)", "Ratio to the faster peer", "Target");
+        WriteHeader(
+            "Requests per second ± half the range (CPU per request)",
+            [.. StoreRanking.Headers(stores), "Target"]
+        );
     }
 
     /// <summary>Prints one load's throughput.</summary>
@@ -27,19 +30,19 @@ internal sealed class PeerTables(IReadOnlyList<ComparedStore> stores, TextWriter
             _peakBytes[index] = Math.Max(_peakBytes[index], results.Max(result => result.PeakResidentBytes ?? 0));
         }
 
-        var fasterPeer = medians
-            .Where((_, index) => index > 0 && !stores[index].IsReference)
-            .Max(result => result.OperationsPerSecond);
-        var ratio = medians[0].OperationsPerSecond / fasterPeer;
-        var isValid = double.IsFinite(ratio) && medians.All(result => result.Errors == 0);
+        var ranking = new StoreRanking(
+            stores,
+            [.. rounds.Select(results => results.Select(result => result.OperationsPerSecond))]
+        );
+        var isValid = ranking.ToPeer is not null && medians.All(result => result.Errors == 0);
         var remark = isValid switch
         {
             false => " (**invalid run**)",
-            true when ratio < target => " (**missed**)",
+            true when ranking.ToPeer?.Value < target => " (**missed**)",
             true => "",
         };
         var verdict = target is null ? "" : Text($"≥ {target}{remark}");
-        WriteRow([title, .. rounds.Zip(medians, FormatThroughput), Text($"{ratio:0.00}"), verdict]);
+        WriteRow([title, .. rounds.Zip(medians, FormatThroughput), .. ranking.Cells, verdict]);
     }
 
     public void WriteEnd()

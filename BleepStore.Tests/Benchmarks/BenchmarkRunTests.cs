@@ -189,7 +189,19 @@ public sealed class BenchmarkRunTests
         TestRequirement.Program("minio", "conda-forge's minio-server");
         TestRequirement.Program("s5cmd", "conda-forge's s5cmd");
         var result = await ToolProcess.RunAsync(
-            Command("jobs", mode, option, "--files", "20", "--large-size", "2MiB", "--rounds", "2"),
+            Command(
+                "jobs",
+                mode,
+                option,
+                "--files",
+                "20",
+                "--large-size",
+                "2MiB",
+                "--rounds",
+                "1",
+                "--short-rounds",
+                "2"
+            ),
             Token
         );
 
@@ -210,8 +222,34 @@ public sealed class BenchmarkRunTests
                 ]
         )
         {
-            result.StandardOutput.ShouldMatch($@"\| {job} \|[^|]+\|[^|]+\| \d+\.\d\d( × MinIO)? \|");
+            result.StandardOutput.ShouldMatch($@"\| {job} \|[^|]+\|[^|]+\| \d+\.\d\d \([^|]+\)( × MinIO)? \|");
         }
+    }
+
+    [Fact]
+    [Part(Parts.LongClusters)]
+    public async Task The_job_comparison_runs_the_named_jobs_with_their_uploads_and_compares_with_a_baseline()
+    {
+        TestRequirement.Program("minio", "conda-forge's minio-server");
+        TestRequirement.Program("s5cmd", "conda-forge's s5cmd");
+        var baseline = Path.Combine(Path.GetDirectoryName(Program)!, "bleepstore");
+        var arguments =
+            "jobs single --minio-only --only download --files 1 --large-size 1MiB --rounds 2 --short-rounds 2";
+        var result = await ToolProcess.RunAsync(Command([.. arguments.Split(' '), "--baseline", baseline]), Token);
+
+        result.ExitCode.ShouldBe(0, result.Describe());
+        result.StandardOutput.ShouldContain("| Upload 1 MiB |");
+        result.StandardOutput.ShouldMatch(@"\| Download it (\|[^|]+){3}(\| [\d.]+ \([\d.]+ to [\d.]+, \w+\) ){2}\|");
+        result.StandardOutput.ShouldNotContain("Copy it");
+    }
+
+    [Fact]
+    public async Task The_job_comparison_names_an_unknown_job()
+    {
+        var result = await ToolProcess.RunAsync(Command("jobs", "single", "--only", "download,cold"), Token);
+
+        result.ExitCode.ShouldBe(1, result.Describe());
+        result.StandardError.ShouldContain("Unknown job 'cold'. The jobs are upload-tree, ");
     }
 
     [Fact]
@@ -221,7 +259,8 @@ public sealed class BenchmarkRunTests
         TestRequirement.Program("minio", "conda-forge's minio-server");
         TestRequirement.Program("s5cmd", "conda-forge's s5cmd");
         TestRequirement.Program("tc", "iproute2");
-        var arguments = "jobs cluster --minio-only --links 40 40 40 --files 20 --large-size 3MiB --rounds 1";
+        var arguments =
+            "jobs cluster --minio-only --links 40 40 40 --files 20 --large-size 3MiB --rounds 1 --short-rounds 1";
         var result = await ToolProcess.RunAsync(Command(arguments.Split(' ')), Token);
 
         result.ExitCode.ShouldBe(0, result.Describe());
