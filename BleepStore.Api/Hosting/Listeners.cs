@@ -216,7 +216,9 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
                 if (https is not null)
                 {
                     listen.Use(next => connection => ServeTlsAsync(connection, next, decrypted!));
+                    listen.Use(BatchedResponses.BelowTls);
                     listen.UseHttps(https);
+                    listen.Use(BatchedResponses.AboveTls);
                 }
 
                 listen.Use(next =>

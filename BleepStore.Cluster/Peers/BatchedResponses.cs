@@ -5,8 +5,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace BleepStore.Cluster.Peers;
 
 /// <summary>
-/// Makes the peer server send all TLS records of one flush together. TLS flushes its transport after each 16 KiB record, which would cost
-/// a system call and wake the receiver every time.
+/// Makes a listener send all TLS records of one flush together. TLS flushes its transport after each 16 KiB record, which would cost
+/// a system call and wake the receiver every time. Nothing is held back beyond the flush.
 /// </summary>
 internal static class BatchedResponses
 {
@@ -76,6 +76,9 @@ internal static class BatchedResponses
 
     private sealed class PlainWriter(PipeWriter inner, EncryptedWriter encrypted) : ForwardingWriter(inner)
     {
+        // A flush waits only below TLS.
+        public override void CancelPendingFlush() => encrypted.CancelPendingFlush();
+
         public override async ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
         {
             FlushResult result;
