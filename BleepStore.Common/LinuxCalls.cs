@@ -36,6 +36,7 @@ internal static partial class LinuxCalls
     private const uint NoReplace = 1;
     private const uint StartWritebackOnly = 2;
     private const int KeepSize = 1;
+    private const int Sequential = 2;
     private const int WillNeed = 3;
     private const int DontNeed = 4;
     private const int NoWait = 8;
@@ -154,6 +155,10 @@ internal static partial class LinuxCalls
             _ = AdviseCore(file, offset + done, Math.Min(MaxRequest, length - done), WillNeed);
         }
     }
+
+    /// <summary>Doubles the kernel's own read-ahead for an open file. Returns false if that fails, and on other systems.</summary>
+    public static bool ExpectSequentialReads(SafeFileHandle file) =>
+        OperatingSystem.IsLinux() && AdviseCore(file, 0, 0, Sequential) == 0;
 
     /// <summary>Drops the file's clean pages from the page cache. Does nothing on other systems.</summary>
     public static void DropCached(SafeFileHandle file) =>

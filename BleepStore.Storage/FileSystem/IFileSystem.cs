@@ -97,6 +97,12 @@ public interface IStorageFile : IDisposable
     /// </summary>
     bool ReadAhead(long offset, long length) => false;
 
+    /// <summary>
+    /// Hints that the rest of the file will be read in order. Returns true if the kernel then reads far enough ahead, so that
+    /// <see cref="ReadAhead"/> is not needed. Does not access the disk.
+    /// </summary>
+    bool TryUseKernelReadAhead() => false;
+
     /// <summary>Writes all bytes at <paramref name="offset"/>. If the call throws, the data may be partially written.</summary>
     void Write(ReadOnlySpan<byte> bytes, long offset);
 

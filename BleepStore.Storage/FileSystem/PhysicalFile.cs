@@ -39,6 +39,9 @@ internal sealed class PhysicalFile(SafeFileHandle handle, string path, IFatalErr
         return true;
     }
 
+    public bool TryUseKernelReadAhead() =>
+        OperatingSystem.IsLinux() && KernelReadAhead.Suffices(handle) && LinuxCalls.ExpectSequentialReads(handle);
+
     public void Write(ReadOnlySpan<byte> bytes, long offset)
     {
         try

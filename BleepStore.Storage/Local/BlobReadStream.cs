@@ -201,6 +201,11 @@ internal sealed class BlobReadStream : ReadOnlyStream
         {
             ReadAheadIfDue();
         }
+        else if (_end == _length && _file!.TryUseKernelReadAhead())
+        {
+            // The kernel does not know where a range ends, so it reads ahead only for one that ends with the file.
+            _requestedUpTo = _end;
+        }
 
         long lastPage = BlobLayout.Pages(_length) - 1;
         bool wantsLastPage = _position / BlobLayout.FrameSize / BlobLayout.EntriesPerPage == lastPage;

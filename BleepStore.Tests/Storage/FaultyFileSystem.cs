@@ -74,6 +74,9 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
     /// <summary>The names of the files that were dropped from the page cache, once for each call.</summary>
     public ConcurrentQueue<string> Forgotten { get; } = new();
 
+    /// <summary>True if the kernel reads far enough ahead by itself.</summary>
+    public bool HasKernelReadAhead { get; set; }
+
     /// <summary>The ranges that were read ahead, each with the number of counted reads that preceded it.</summary>
     public ConcurrentQueue<(long Offset, long Length, int Reads)> ReadAheads { get; } = new();
 
@@ -239,6 +242,8 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
 
         public int ReadCached(Span<byte> buffer, long offset) =>
             inner.Read(buffer[..owner.Cached(buffer.Length)], offset);
+
+        public bool TryUseKernelReadAhead() => owner.HasKernelReadAhead;
 
         public bool ReadAhead(long offset, long length)
         {

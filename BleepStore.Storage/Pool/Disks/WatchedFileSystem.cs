@@ -186,6 +186,8 @@ internal sealed class WatchedFileSystem(IFileSystem inner, DiskHealth health, st
             return file.ReadAhead(offset, length);
         }
 
+        public bool TryUseKernelReadAhead() => file.TryUseKernelReadAhead();
+
         public void Write(ReadOnlySpan<byte> bytes, long offset)
         {
             using var call = health.Enter();

@@ -41,6 +41,58 @@ public sealed class ReadAheadTests
         store.FileSystem.ReadAheads.Sum(range => range.Length).ShouldBe(strides == 0 ? 0 : length);
     }
 
+    [Theory]
+    [InlineData(0, 0, 0)]
+    [InlineData(100, 0, 0)]
+    [InlineData(0, 1, 2)]
+    [InlineData(Stride, 0, 1)]
+    public async Task The_kernel_reads_ahead_only_for_a_long_range_that_ends_with_the_file(
+        int offset,
+        int rest,
+        int strides
+    )
+    {
+        const int Length = Stride + 100_000;
+        await using var rig = new LocalDiskRig();
+        await rig.StartAsync("d");
+        var shard = new Shard(new BlobId(node: 0, boot: 1, sequence: 1), "", Length);
+        await rig["d"].WriteAsync(shard.Id, new TestSource(Length), Length, isRepair: false, Token);
+        rig.FilesOf("d").HasKernelReadAhead = true;
+        var bytes = new byte[Length - offset - rest];
+
+        await using var content = (await rig["d"].OpenAsync(shard, offset, bytes.Length, Token)).ShouldNotBeNull();
+        await content.ReadExactlyAsync(bytes, Token);
+
+        bytes.AsSpan().SequenceEqual(TestBytes.Make(bytes.Length, offset)).ShouldBeTrue();
+        rig.FilesOf("d").ReadAheads.Count.ShouldBe(strides);
+    }
+
+    [Theory]
+    [InlineData("1\n", "128\n", false)]
+    [InlineData("1\n", "512\n", true)]
+    [InlineData("0\n", "128\n", true)]
+    [InlineData("0\n", "0\n", false)]
+    [InlineData("", "128\n", false)]
+    [InlineData("0\n", null, false)]
+    public void A_rotating_drive_needs_a_larger_setting_for_the_kernel_to_suffice(string rotational, string? setting, bool suffices)
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Symbolic links need a privilege.");
+        using var directory = new TemporaryDirectory();
+        Directory.CreateDirectory(directory.Join("sda/queue"));
+        Directory.CreateDirectory(directory.Join("sda/sda1"));
+        File.WriteAllText(directory.Join("sda/sda1/partition"), "1");
+        File.WriteAllText(directory.Join("sda/queue/rotational"), rotational);
+        Directory.CreateSymbolicLink(directory.Join("drive"), "sda");
+        Directory.CreateSymbolicLink(directory.Join("partition"), "sda/sda1");
+        if (setting is not null)
+        {
+            File.WriteAllText(directory.Join("sda/queue/read_ahead_kb"), setting);
+        }
+
+        KernelReadAhead.Suffices(directory.Join("drive")).ShouldBe(suffices);
+        KernelReadAhead.Suffices(directory.Join("partition")).ShouldBe(suffices);
+    }
+
     [Fact]
     public async Task Reads_from_the_page_cache_do_not_skip_the_next_stride()
     {
