@@ -3,6 +3,7 @@ using BleepStore.Common;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
+using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Tiers;
 
@@ -96,7 +97,11 @@ internal sealed class BlobDeleter(
             MaxDegreeOfParallelism = concurrency,
             CancellationToken = cancellationToken,
         };
-        return Parallel.ForEachAsync(blobs, options, async (blob, token) =>
+        return place == storage && place.Name == LocalObjectStorage.BackendName
+            ? LocalDeletions.RunAsync(blobs, static blob => blob.Locator, options, DeleteOneAsync)
+            : Parallel.ForEachAsync(blobs, options, DeleteOneAsync);
+
+        async ValueTask DeleteOneAsync(StoredBlob blob, CancellationToken token)
         {
             try
             {
@@ -107,7 +112,7 @@ internal sealed class BlobDeleter(
             {
                 failures[blob.Id.Value] = e;
             }
-        });
+        }
     }
 }
 

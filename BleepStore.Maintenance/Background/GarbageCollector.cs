@@ -33,36 +33,24 @@ internal sealed partial class GarbageCollector(
     OwnershipRenewal? renewal = null
 )
 {
-    // A batch of garbage rows is committed together with client writes, so a large batch delays those writes. At 3,000 PUT/s, batches of
-    // 256 rows stalled writes for half a second. The deletions of one batch run concurrently and share their fsync calls.
-    private const int RowsPerCommand = 48;
-
-    // If several servers share a store, one server collects the garbage of all of them, and each batch takes several database round trips.
-    // Batches grow to this size while there is a backlog, so that the collecting server can keep up.
-    private const int MaxSharedRowsPerCommand = 768;
-
-    // The nodes of a cluster delete their own shards, so the batches grow with the number of nodes that produce and delete the garbage.
-    private const int RowsPerNode = 256;
-    private const int MaxClusterRowsPerCommand = 8192;
+    private const int RowsPerCommand = GarbageBatches.RowsPerCommand;
     private const int UploadsPerNode = 4;
 
     // A failure such as an unavailable node recurs on every retry, so its warning is rate limited.
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(10);
 
     private readonly GarbageScheduler _scheduler = new(metadata, time);
+    private readonly GarbageBatches _batches = new(metadata.IsShared, storage);
     private readonly DeletionGrace _grace = new(metadata, settings.GracePeriod, time);
     private readonly BlobDeleter _deleter = new(storage, pool, RowsPerCommand, tiers, (tier, token) =>
         new OwnershipLedger(metadata, time, tier).HasLeftAsync(token)
     );
     private readonly SemaphoreSlim _gate = new(1);
-    private int _batchSize = RowsPerCommand;
     private int _failedRows;
     private Exception? _failure;
     private long? _warnedAt;
 
     private int Nodes => pool?.Context.DiskSet.Nodes.Length ?? 1;
-
-    private int MaxBatchSize => Math.Clamp(RowsPerNode * Nodes, MaxSharedRowsPerCommand, MaxClusterRowsPerCommand);
 
     /// <summary>Collects one batch, after learning which data the other servers are reading now.</summary>
     public async ValueTask<bool> CollectBatchAsync(Heartbeat heartbeat, CancellationToken cancellationToken)
@@ -96,15 +84,12 @@ internal sealed partial class GarbageCollector(
             var published = metadata.PublishedSequence;
             var upTo = Math.Min(readers.Oldest(published), graceLimit);
             var held = readers.Held();
-            var (entries, hasMore) = await _scheduler.NextAsync(upTo, held, _batchSize, cancellationToken);
-            _batchSize =
-                metadata.IsShared && entries.Count == _batchSize
-                    ? Math.Min(4 * _batchSize, MaxBatchSize)
-                    : RowsPerCommand;
+            var (entries, hasMore) = await _scheduler.NextAsync(upTo, held, _batches.Size, cancellationToken);
+            _batches.OnRead(entries.Count, Nodes);
             if (entries.Count > 0)
             {
-                // CollectAsync is a separate method, so that a server without garbage never loads or JIT-compiles that code.
-                await CollectAsync(entries, held, cancellationToken);
+                // This is a separate method, so that a server without garbage never loads or JIT-compiles that code.
+                await CollectInBatchesAsync(entries, held, cancellationToken);
             }
 
             if (_scheduler.Failed is > 0 and var failed)
@@ -128,6 +113,19 @@ internal sealed partial class GarbageCollector(
         finally
         {
             _gate.Release();
+        }
+    }
+
+    private async ValueTask CollectInBatchesAsync(
+        List<GarbageEntry> entries,
+        HeldContents held,
+        CancellationToken cancellationToken
+    )
+    {
+        foreach (var batch in _batches.Split(entries))
+        {
+            await CollectAsync(batch, held, cancellationToken);
+            JobState.Current?.ReportProgress();
         }
     }
 
@@ -225,14 +223,17 @@ internal sealed partial class GarbageCollector(
 
     private async ValueTask DeleteRowsAsync(ConcurrentBag<GarbageEntry> done, CancellationToken cancellationToken)
     {
-        crashPoints.Hit("collect.deleted");
-        var command = new CollectGarbage
+        foreach (var rows in _batches.SplitCommands(done))
         {
-            Time = time.GetUtcNow(),
-            Rows = [.. done.Select(entry => (entry.Sequence, entry.Ordinal))],
-            Blobs = [.. done.Select(entry => entry.Segment).OfType<Segment>().Select(segment => segment.BlobId)],
-        };
-        await metadata.ExecuteAsync(command, cancellationToken);
+            crashPoints.Hit("collect.deleted");
+            var command = new CollectGarbage
+            {
+                Time = time.GetUtcNow(),
+                Rows = [.. rows.Select(entry => (entry.Sequence, entry.Ordinal))],
+                Blobs = [.. rows.Select(entry => entry.Segment).OfType<Segment>().Select(segment => segment.BlobId)],
+            };
+            await metadata.ExecuteAsync(command, cancellationToken);
+        }
     }
 
     private async ValueTask CollectAsync(

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool.Disks;
 
 namespace BleepStore.Storage.Pool;
@@ -15,16 +16,17 @@ internal sealed class PoolDeleter(PoolContext pool)
     private const int ConcurrentDeletionsPerDisk = 48;
 
     /// <summary>Deletes shards from one disk, and stops at the first error.</summary>
-    public static Task DeleteEachAsync(IDisk disk, IEnumerable<Shard> shards, CancellationToken cancellationToken) =>
-        Parallel.ForEachAsync(
-            shards,
-            new ParallelOptions
-            {
-                MaxDegreeOfParallelism = ConcurrentDeletionsPerDisk,
-                CancellationToken = cancellationToken,
-            },
-            disk.DeleteAsync
-        );
+    public static Task DeleteEachAsync(IDisk disk, IEnumerable<Shard> shards, CancellationToken cancellationToken)
+    {
+        var options = new ParallelOptions
+        {
+            MaxDegreeOfParallelism = ConcurrentDeletionsPerDisk,
+            CancellationToken = cancellationToken,
+        };
+        return disk is LocalDisk
+            ? LocalDeletions.RunAsync(shards, static shard => shard.Locator, options, disk.DeleteAsync)
+            : Parallel.ForEachAsync(shards, options, disk.DeleteAsync);
+    }
 
     /// <summary>Returns the blobs whose shards could not be located, each with the reason.</summary>
     /// <exception cref="IOException">The deletions for a failed disk could not be queued. Any of the blobs may remain.</exception>

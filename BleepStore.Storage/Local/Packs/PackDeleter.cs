@@ -50,7 +50,9 @@ internal sealed class PackDeleter(Pack pack, PackDirectory directory)
 
         var marked = new List<(int Index, bool IsFreed)>(batch.Count);
         bool hasRepaired = false;
-        foreach (var deletion in batch)
+
+        // In this order, a hard disk reads the entries' headers in one sweep.
+        foreach (var deletion in batch.OrderBy(static deletion => deletion.OriginalOffset))
         {
             try
             {

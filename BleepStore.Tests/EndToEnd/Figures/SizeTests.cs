@@ -19,7 +19,7 @@ public sealed class SizeTests(ITestOutputHelper output)
     private const long MiB = 1 << 20;
     private const double PageFactor = 5;
 
-    // An upper bound on the garbage collector's batch size.
+    // An upper bound on the rows in one of the garbage collector's commands.
     private const int MostRowsAtATime = 64;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;

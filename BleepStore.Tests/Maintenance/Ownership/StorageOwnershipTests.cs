@@ -3,6 +3,7 @@ using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata.Commands;
 using BleepStore.Storage;
 using BleepStore.Tests.Maintenance.Background;
+using BleepStore.Tests.Storage.Local;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Maintenance.Ownership;
@@ -106,6 +107,35 @@ public sealed class StorageOwnershipTests : IAsyncLifetime
         _store.Time.Advance(TimeSpan.FromMinutes(1));
         await GarbageFixture.RunAsync(collector);
         (await _store.BlobsAsync()).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_rollback_also_stops_the_next_large_batch_on_a_local_disk()
+    {
+        const int Rest = 100;
+        await using var disk = new LocalStore();
+        var ownership = await StartAsync(Local);
+        var collector = new GarbageCollector(
+            _store.Metadata,
+            disk.Storage,
+            ownership,
+            DeletionSettings.Default,
+            _store.Readers,
+            NoCrashPoints.Instance,
+            _store.Time,
+            NullLogger<GarbageCollector>.Instance
+        );
+        for (var put = 0; put <= GarbageBatches.LocalRows + Rest; put++)
+        {
+            await _store.PutAsync("key");
+        }
+
+        (await collector.CollectBatchAsync(Token)).ShouldBeTrue();
+        (await _store.GarbageAsync()).Length.ShouldBe(Rest);
+        await RenewAndRollBackAsync(ownership);
+        await GarbageFixture.RunAsync(collector);
+
+        (await _store.GarbageAsync()).Length.ShouldBe(Rest);
     }
 
     [Fact]
