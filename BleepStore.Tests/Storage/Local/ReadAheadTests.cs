@@ -74,7 +74,11 @@ public sealed class ReadAheadTests
     [InlineData("0\n", "0\n", false)]
     [InlineData("", "128\n", false)]
     [InlineData("0\n", null, false)]
-    public void A_rotating_drive_needs_a_larger_setting_for_the_kernel_to_suffice(string rotational, string? setting, bool suffices)
+    public void A_rotating_drive_needs_a_larger_setting_for_the_kernel_to_suffice(
+        string rotational,
+        string? setting,
+        bool suffices
+    )
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "Symbolic links need a privilege.");
         using var directory = new TemporaryDirectory();
