@@ -47,13 +47,15 @@ internal sealed record HostSettings
     public bool UsesContainers => NoContainersReason is null;
 
     /// <summary>Why dependencies run as local processes, such as "docker is not installed". Null if they run as containers.</summary>
-    public string? NoContainersReason { get; private init; }
+    public string? NoContainersReason => ContainerProblem?.Value;
 
     /// <summary>The Azure deployment to publish, or null if not specified.</summary>
     public string? AzureDeployment { get; private init; }
 
     /// <summary>Whether the AppHost is publishing a manifest instead of running.</summary>
     public bool IsPublishing { get; private init; }
+
+    private Lazy<string?>? ContainerProblem { get; init; }
 
     /// <summary>Reads and validates the settings, and selects free ports where requested.</summary>
     /// <exception cref="SettingException">A value is invalid or a port is in use.</exception>
@@ -101,7 +103,7 @@ internal sealed record HostSettings
             ? settings
             : settings with
             {
-                NoContainersReason = ExplainNoContainers(),
+                ContainerProblem = ExplainNoContainers(),
             };
 
         // Other tools also set environment variables named PROFILE and CONTAINERS, so a value that means nothing here is not an error.
@@ -119,24 +121,24 @@ internal sealed record HostSettings
             return null;
         }
 
-        string? ExplainNoContainers()
+        Lazy<string?> ExplainNoContainers()
         {
             if (containers == false)
             {
-                return "--containers is false";
+                return new("--containers is false");
             }
 
             if (settings.HasGroups)
             {
-                return ContainerEngine.FindProblemQuickly(configuration);
+                return ContainerEngine.FindProblemInBackground(configuration);
             }
 
             if (profile is Profiles.Embedded or Profiles.Sites)
             {
-                return "the profile has no dependencies";
+                return new("the profile has no dependencies");
             }
 
-            return DetectContainerRuntime(configuration);
+            return new(value: DetectContainerRuntime(configuration));
         }
 
         int? ReadAdminPort() =>

@@ -36,9 +36,20 @@ internal static class ContainerEngine
     public static string? FindProblem(IConfiguration configuration, TextWriter progress) =>
         FindProblem(configuration, GetTimeout(configuration), progress);
 
-    /// <summary>Waits only one second, because the user has not asked for anything that needs the runtime.</summary>
-    public static string? FindProblemQuickly(IConfiguration configuration) =>
-        FindProblem(configuration, TimeSpan.FromSeconds(1), TextWriter.Null);
+    /// <summary>
+    /// Waits only one second, and while the AppHost builds its model, because the user has not asked for anything that needs the runtime.
+    /// </summary>
+    public static Lazy<string?> FindProblemInBackground(IConfiguration configuration)
+    {
+        string? problem = null;
+        var probe = new Thread(() => problem = FindProblem(configuration, TimeSpan.FromSeconds(1), TextWriter.Null));
+        probe.Start();
+        return new(() =>
+        {
+            probe.Join();
+            return problem;
+        });
+    }
 
     private static string? FindProblem(IConfiguration configuration, TimeSpan timeout, TextWriter progress)
     {
