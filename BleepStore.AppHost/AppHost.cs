@@ -190,17 +190,19 @@ static Action<Server> AddBrokers(IDistributedApplicationBuilder builder, HostSet
     if (settings.NoContainersReason is { } reason)
         builder.AddOmittedContainer("kafka", reason);
 
+    // The server merges lists by index, so the main server would lose the first targets of the user's own configuration.
+    var first = settings.HasGroups ? 1000 : 0;
     return server =>
     {
         server
             .WithServerWideEvents("redis")
-            .WithNotificationTarget(0, "redis")
+            .WithNotificationTarget(first, "redis")
             .WithReference(redis)
             .WaitFor(redis)
-            .WithNotificationTarget(1, "rabbitmq")
+            .WithNotificationTarget(first + 1, "rabbitmq")
             .WithReference(rabbitMq)
             .WaitFor(rabbitMq);
         if (kafka is not null)
-            server.WithNotificationTarget(2, "kafka").WithReference(kafka).WaitFor(kafka);
+            server.WithNotificationTarget(first + 2, "kafka").WithReference(kafka).WaitFor(kafka);
     };
 }

@@ -3,6 +3,8 @@ using Aspire.Hosting.ApplicationModel;
 using BleepStore.AppHost;
 using BleepStore.AppHost.Groups;
 using BleepStore.AppHost.Services;
+using BleepStore.Configuration;
+using BleepStore.Configuration.Sources;
 using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.AppHost;
@@ -91,10 +93,7 @@ public sealed class GroupModelTests
         using var data = new TemporaryDirectory();
         await using var builder = (await TestGraph.CreateDefaultAsync(data, "--containers=true")).WithoutOrchestrator();
         var servers = builder.Resources.Where(resource => resource is ProjectResource or BleepStoreResource).ToList();
-        foreach (
-            var endpoint in builder.Resources.SelectMany(resource => resource.Annotations.OfType<EndpointAnnotation>())
-        )
-            endpoint.AllocatedEndpoint = new AllocatedEndpoint(endpoint, "127.0.0.1", endpoint.Port!.Value);
+        AllocateEndpoints(builder);
 
         await using var graph = await builder.BuildAsync(TestContext.Current.CancellationToken);
         await graph.StartAsync(TestContext.Current.CancellationToken);
@@ -134,6 +133,45 @@ public sealed class GroupModelTests
     }
 
     [Fact]
+    public async Task The_main_server_keeps_its_own_event_targets_when_it_connects_to_the_brokers()
+    {
+        using var data = new TemporaryDirectory();
+        await using var builder = (
+            await TestGraph.CreateDefaultAsync(data, "--containers=false")
+        ).WithoutOrchestrator();
+        var main = builder.Resources.Single(resource => resource.Name == "bleepstore");
+        var brokers = builder.Resources.OfType<ResourceGroup>().Single(group => group.Name == "brokers");
+        AllocateEndpoints(builder);
+        await using var graph = await builder.BuildAsync(TestContext.Current.CancellationToken);
+        await graph.StartAsync(TestContext.Current.CancellationToken);
+        foreach (var broker in brokers.Members)
+        {
+            await graph.ResourceNotifications.PublishUpdateAsync(broker, snapshot =>
+                snapshot with
+                {
+                    State = KnownResourceStates.Running,
+                }
+            );
+        }
+
+        var file = data.Join("bleepstore.yaml");
+        await File.WriteAllTextAsync(
+            file,
+            "queue: {targets: [{name: photos, type: redis, url: 'redis://127.0.0.1:6379'}]}",
+            TestContext.Current.CancellationToken
+        );
+        var environment = (await GetVariablesAsync(main, builder.ExecutionContext))
+            .Where(variable => variable.Key.StartsWith("BLEEPSTORE__QUEUE__", StringComparison.Ordinal))
+            .ToDictionary(variable => variable.Key, variable => (string)variable.Value);
+        environment["ConnectionStrings__redis"] = "127.0.0.1:6380";
+        environment["ConnectionStrings__rabbitmq"] = "amqp://guest:guest@127.0.0.1:5672";
+
+        var options = ConfigurationLoader.Load(file, environment, new Dictionary<string, SourcedValue>());
+
+        options.Queue.Targets.Select(target => target.Name).ShouldBe(["photos", "redis", "rabbitmq", "queue"]);
+    }
+
+    [Fact]
     public void A_missing_program_names_its_package_and_is_found_once_it_is_installed()
     {
         using var programs = new TemporaryDirectory();
@@ -153,6 +191,14 @@ public sealed class GroupModelTests
         File.WriteAllText(path, "");
         process.Resource.FindObstacles().ShouldBeEmpty();
         process.Resource.Command.ShouldBe(path);
+    }
+
+    private static void AllocateEndpoints(IDistributedApplicationBuilder builder)
+    {
+        foreach (
+            var endpoint in builder.Resources.SelectMany(resource => resource.Annotations.OfType<EndpointAnnotation>())
+        )
+            endpoint.AllocatedEndpoint = new AllocatedEndpoint(endpoint, "127.0.0.1", endpoint.Port!.Value);
     }
 
     private static async Task<Dictionary<string, object>> GetVariablesAsync(
