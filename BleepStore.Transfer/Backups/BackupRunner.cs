@@ -195,7 +195,7 @@ internal sealed class BackupRunner(
         {
             throw new BackupTargetException(
                 $"{target.Name} has no snapshots, but this store wrote {last.Snapshot} there. Check that the target is mounted. "
-                    + $"To start over, run 'bleepstore backup {target.Name}'."
+                    + $"To start over, run 'bleepstore backup {ShellText.Quote(target.Name)}'."
             );
         }
     }

@@ -74,6 +74,23 @@ public sealed class BackupFindingTests : IAsyncDisposable
         (await _store.RunSuccessfullyAsync("backup", "list")).Trim().Split('\n').ShouldHaveSingleItem();
     }
 
+    [Fact]
+    public async Task The_command_that_starts_over_quotes_its_target()
+    {
+        var target = _directory.Join("my backups");
+        await _store.StartAsync();
+        await _store.RunSuccessfullyAsync("backup", target);
+        Directory.Delete(target, recursive: true);
+        _store.Settings["backup.target"] = target;
+        _store.Settings["backup.interval"] = "1d";
+        await _store.StartAsync();
+        await TestTimeout.UntilAsync(() => Status.HasFailed);
+
+        var messages = Status.ListFindings().Select(finding => finding.Message);
+
+        string.Join(' ', messages).ShouldContain($"To start over, run 'bleepstore backup '{target}''.");
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
