@@ -66,7 +66,10 @@ internal sealed class KeyExpirations(
     {
         var marker = history[index];
         var below = history.ElementAtOrDefault(index + 1);
-        if (below is not null && _added.Contains(below) && below.IsAtSource != marker.IsAtSource)
+
+        // The other server may have its own marker for the same expiration, and a later import copies the source's.
+        var isCopied = !marker.IsAtSource && below is { IsOnBothSides: true, Version.IsDeleteMarker: true };
+        if (isCopied || (below is not null && _added.Contains(below) && below.IsAtSource != marker.IsAtSource))
         {
             below = history.ElementAtOrDefault(index + 2);
         }
