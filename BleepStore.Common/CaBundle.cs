@@ -85,8 +85,10 @@ internal sealed record CaBundle(string? Path, bool IsServer)
 
         try
         {
+            // File.ResolveLinkTarget would look for the relative target of a bare file name in the root directory.
+            var file = new FileInfo(Path).ResolveLinkTarget(returnFinalTarget: true)?.FullName ?? Path;
+
             // A pipe or a device has no length, and reading it might never end.
-            var file = File.ResolveLinkTarget(Path, returnFinalTarget: true)?.FullName ?? Path;
             return new FileInfo(file).Length is > 0 and <= MaxBytes
                 ? (CustomTrust.ReadFile(file), null)
                 : throw new IOException("The file is empty or too large.");
