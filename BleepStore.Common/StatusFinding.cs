@@ -54,6 +54,9 @@ internal static class StatusSubjects
     public const string Space = "space";
     public const string ObjectData = "object_data";
 
+    /// <summary>A repair that cannot finish, because some blobs have too few shards.</summary>
+    public const string LostBlobs = "lost_blobs";
+
     /// <summary>A disk for object data that also holds the metadata.</summary>
     public const string SharedDisk = "shared_disk";
 

@@ -30,6 +30,7 @@ internal static class FindingCauses
         new([RedundancyReduced, RedundancyUnverified, BlobsUnreadable, CodeUnavailable], LostDisks, IsAnywhere: true),
         new([RepairBlocked, MetadataSnapshotFailing], [.. LostDisks, DiskFull], IsAnywhere: true),
         new([RedundancyReduced], [RepairBlocked]),
+        new([RedundancyReduced], [BlobsLost], StatusSubjects.LostBlobs, IsAnywhere: true),
         new([ObjectDataCorrupt], [BlobsLost]),
         new([ScrubIncomplete], [.. Outages, DiskOffline, TierUnavailable]),
         new([TierUnavailable], [.. Outages, OwnershipMismatch]),

@@ -390,13 +390,15 @@ internal sealed class PoolCensus(
             }
             else if (entry.State == DiskState.Draining && !disk.Status.IsOnline)
             {
-                yield return StatusKinds
+                var hasLostBlobs = status.Lost.Blobs > 0;
+                var finding = StatusKinds
                     .RedundancyReduced.Create(
-                        status.Lost.Blobs > 0
+                        hasLostBlobs
                             ? $"Disk {entry} is offline. Its shards are rebuilt on other disks where possible, but some blobs cannot be restored."
                             : $"The shards of disk {entry} are being rebuilt on other disks."
                     )
                     .On(entry.Node);
+                yield return hasLostBlobs ? finding with { Subject = StatusSubjects.LostBlobs } : finding;
             }
         }
 

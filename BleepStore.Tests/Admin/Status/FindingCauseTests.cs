@@ -17,6 +17,8 @@ public sealed class FindingCauseTests
     [InlineData("restart_would_fail:a blobs_unreadable disk_offline", "disk_offline restart_would_fail")]
     [InlineData("redundancy_reduced repair_blocked disk_full", "disk_full")]
     [InlineData("redundancy_reduced disk_full", "disk_full redundancy_reduced")]
+    [InlineData("redundancy_reduced:a:lost_blobs blobs_lost", "blobs_lost")]
+    [InlineData("redundancy_reduced blobs_lost", "blobs_lost redundancy_reduced")]
     [InlineData("disk_errors:a:read_only_disk disk_read_only", "disk_read_only")]
     [InlineData("disk_errors:a disk_read_only", "disk_read_only disk_errors")]
     [InlineData("backup_failed:a storage_full", "storage_full backup_failed")]
