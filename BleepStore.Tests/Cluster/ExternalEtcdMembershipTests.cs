@@ -77,8 +77,12 @@ public sealed class ExternalEtcdMembershipTests : IAsyncLifetime
         _ended.ShouldBeEmpty();
         await second.FindAsync(Token);
         _ended.ShouldHaveSingleItem().ShouldContain("removed from the cluster");
-        (await RefusalAsync(Peers[1], [])).ShouldContain("cluster add");
-        _ended.Count.ShouldBe(2);
+
+        // After a restart, the node waits to be added again instead of exiting once more.
+        var waiting = await RefusalAsync(Peers[1], []);
+        waiting.ShouldContain("removed from the cluster");
+        waiting.ShouldContain("cluster add");
+        _ended.ShouldHaveSingleItem();
     }
 
     [Fact]

@@ -210,9 +210,15 @@ public sealed class RandomOperatorTests(ITestOutputHelper output) : IAsyncLifeti
     private async Task VerifyBackupAsync()
     {
         await _store.StopAsync();
-        await _store.RunSuccessfullyAsync("backup", Backup, "--with-root-key", "--keep", "2");
+        var report = await _store.RunSuccessfullyAsync("backup", Backup, "--with-root-key", "--keep", "2");
+
+        // A directory that was rolled back is an unclaimed copy, whose snapshot a restore does not choose by itself.
+        var snapshot = report
+            .Split('\n')
+            .First(line => line.StartsWith("snapshot ", StringComparison.Ordinal))
+            .Split(' ')[1];
         await using var restored = _store.At(NewPath());
-        await restored.RunSuccessfullyAsync("restore", Backup);
+        await restored.RunSuccessfullyAsync("restore", Backup, "--snapshot", snapshot);
         await VerifyAsync(restored);
         await restored.StopAsync();
         Directory.Delete(restored.Home, recursive: true);
