@@ -40,7 +40,7 @@ internal sealed record TransferLimits
     /// <summary>Replaces <see cref="Outage"/> for a throttled request, because providers throttle while they scale up.</summary>
     public TimeSpan Throttling { get; init; } = TimeSpan.MaxValue;
 
-    /// <summary>True if somebody waits for the request, so that waiting for a turn counts toward <see cref="Throttling"/>.</summary>
+    /// <summary>True if a client waits for the request, so that waiting for a turn counts toward <see cref="Throttling"/>.</summary>
     public bool IsAwaited { get; init; }
 
     public Backoff Delays { get; init; } = new(TimeSpan.FromMilliseconds(200), TimeSpan.FromSeconds(10), Jitter: 0.5);
