@@ -12,7 +12,7 @@ internal sealed class RequestScope : IDisposable
     private readonly StallTimer? _stall;
     private readonly TransferRetry? _retry;
     private readonly RequestPriority? _priority;
-    private Action? _freeConnection;
+    private Action<Rejection?>? _onHeldUp;
 
     private RequestScope(StallTimer? stall, TransferRetry? retry, RequestPriority? priority)
     {
@@ -50,18 +50,23 @@ internal sealed class RequestScope : IDisposable
 
     /// <summary>Begins a scope whose requests are sent while a download from the same server is open but unread.</summary>
     /// <param name="freeConnection">Closes the download, so that it cannot keep these requests from ever being accepted.</param>
-    public static RequestScope BeginBesideDownload(Action? freeConnection)
+    public static RequestScope BeginBesideDownload(Action? freeConnection) =>
+        BeginWatched(_ => freeConnection?.Invoke());
+
+    /// <summary>Begins a scope that learns when the server holds up one of its requests.</summary>
+    /// <param name="onHeldUp">Receives the rejection, or null if the request must wait for its turn.</param>
+    public static RequestScope BeginWatched(Action<Rejection?> onHeldUp, RequestPriority? priority = null)
     {
-        var scope = Begin();
-        scope._freeConnection = freeConnection;
+        var scope = Begin(priority: priority);
+        scope._onHeldUp = onHeldUp;
         return scope;
     }
 
-    /// <summary>Reports that a request was rejected or must wait.</summary>
-    public void OnHeldUp()
+    /// <summary>Reports that a request was rejected, or with null that it must wait.</summary>
+    public void OnHeldUp(Rejection? rejection)
     {
-        _freeConnection?.Invoke();
-        _outer?.OnHeldUp();
+        _onHeldUp?.Invoke(rejection);
+        _outer?.OnHeldUp(rejection);
     }
 
     /// <summary>Stops the timeouts of this scope and the outer ones until <see cref="ReleaseTimers"/>.</summary>

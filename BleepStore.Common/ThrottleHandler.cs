@@ -39,7 +39,7 @@ internal sealed class ThrottleHandler(HttpMessageHandler inner, TimeProvider tim
             if (await Rejection.FindAsync(request.Method, response, cancellationToken) is { } rejection)
             {
                 scope.Rejection = turn.OnRejected(request, rejection);
-                scope.OnHeldUp();
+                scope.OnHeldUp(rejection);
             }
             else if (response.StatusCode < HttpStatusCode.InternalServerError)
             {
@@ -88,7 +88,7 @@ internal sealed class ThrottleHandler(HttpMessageHandler inner, TimeProvider tim
         }
 
         var accepted = limit.Accepted;
-        scope.OnHeldUp();
+        scope.OnHeldUp(rejection: null);
         scope.HoldTimers();
         try
         {

@@ -1,3 +1,4 @@
+using System.Net;
 using BleepStore.Common;
 using BleepStore.Transfer.Backups.Targets;
 
@@ -20,6 +21,9 @@ internal sealed class ReaderHold(IBackupTarget target, TimeProvider time) : IAsy
 
     // A target that serves only reads may reject writes with an error that is otherwise retried for minutes.
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(15);
+
+    // Longer than any Retry-After, or a control request's wait for its turn.
+    private static readonly TimeSpan ThrottledWriteTimeout = 2 * Rejection.MaxRetryAfter;
 
     private readonly CancellationTokenSource _released = new();
     private readonly Queue<string> _files = [];
@@ -89,10 +93,13 @@ internal sealed class ReaderHold(IBackupTarget target, TimeProvider time) : IAsy
     }
 
     // A write would create the folder of a mistyped or unmounted target.
-    private ValueTask<bool> HasSnapshotsAsync(CancellationToken cancellationToken) =>
-        new BackupRepository(target)
+    private async Task<bool> HasSnapshotsAsync(CancellationToken cancellationToken)
+    {
+        using var scope = RequestScope.Begin(priority: RequestPriority.Control);
+        return await new BackupRepository(target)
             .ListMirroredAsync(BackupLayout.Snapshots, cancellationToken)
             .AnyAsync(cancellationToken);
+    }
 
     private async Task RenewAsync(CancellationToken cancellationToken)
     {
@@ -107,11 +114,13 @@ internal sealed class ReaderHold(IBackupTarget target, TimeProvider time) : IAsy
     {
         var file = LeaseFiles.NewFileIn(BackupLayout.Snapshots, time.GetUtcNow()) + BackupLayout.HoldSuffix;
         LeaseFiles.HeldByThisProcess[file] = true;
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(WriteTimeout);
+        var start = time.GetTimestamp();
+        using var timeout = new CancellationTokenSource(WriteTimeout, time);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        using var scope = RequestScope.BeginWatched(ExtendTimeout, RequestPriority.Control);
         try
         {
-            await target.WriteAsync(file, ReadOnlyMemory<byte>.Empty, timeout.Token);
+            await target.WriteAsync(file, ReadOnlyMemory<byte>.Empty, stop.Token);
             _files.Enqueue(file);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
@@ -119,11 +128,22 @@ internal sealed class ReaderHold(IBackupTarget target, TimeProvider time) : IAsy
             LeaseFiles.HeldByThisProcess.TryRemove(file, out _);
             cancellationToken.ThrowIfCancellationRequested();
         }
+
+        void ExtendTimeout(Rejection? rejection)
+        {
+            // A server that has lost its write quorum answers every write with 503, and a restore from it must still begin.
+            var mayBeReadOnly = rejection is { Status: HttpStatusCode.ServiceUnavailable };
+            if (!mayBeReadOnly || time.GetElapsedTime(start) < ThrottledWriteTimeout)
+            {
+                timeout.CancelAfter(ThrottledWriteTimeout);
+            }
+        }
     }
 
     private async Task ReleaseAsync(int keep)
     {
         using var timeout = new CancellationTokenSource(LeaseFiles.ReleaseTimeout);
+        using var scope = RequestScope.Begin(priority: RequestPriority.Control);
         while (_files.Count > keep)
         {
             var file = _files.Dequeue();

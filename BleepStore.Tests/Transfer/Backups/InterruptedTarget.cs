@@ -22,6 +22,9 @@ internal sealed class InterruptedTarget : IBackupTarget
     /// <summary>Called with the file name and offset before each read.</summary>
     public Func<string, long, Task>? Reading { get; set; }
 
+    /// <summary>Called before each listing.</summary>
+    public Action? Listing { get; set; }
+
     /// <summary>Reads that include one of these bytes fail with a media error, until the file is replaced.</summary>
     public Dictionary<string, long> BadBytes { get; } = [];
 
@@ -70,6 +73,7 @@ internal sealed class InterruptedTarget : IBackupTarget
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
+        Listing?.Invoke();
         await Task.Yield();
         BackupFile[] files;
         lock (_files)

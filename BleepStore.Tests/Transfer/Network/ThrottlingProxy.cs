@@ -33,6 +33,9 @@ internal sealed class ThrottlingProxy : IAsyncDisposable
     /// <summary>Returns null to forward a request. Calls do not overlap.</summary>
     public Func<HttpRequest, Refusal?> Rule { get; set; } = _ => null;
 
+    /// <summary>Called with each request before <see cref="Rule"/>.</summary>
+    public Func<HttpRequest, Task>? Receiving { get; set; }
+
     public static async Task<ThrottlingProxy> StartAsync(Uri upstream)
     {
         var proxy = new ThrottlingProxy(upstream);
@@ -79,6 +82,7 @@ internal sealed class ThrottlingProxy : IAsyncDisposable
 
     private async Task HandleAsync(HttpContext context)
     {
+        await (Receiving?.Invoke(context.Request) ?? Task.CompletedTask);
         Refusal? refusal;
         lock (_lock)
         {
