@@ -67,12 +67,25 @@ internal sealed class BackupLock(BackupRepository repository, TimeProvider time,
         }
     }
 
-    /// <summary>Checks that the lock is still held, and that no reader needs the target's files. Call before pruning a file.</summary>
+    /// <summary>Checks that the lock is still held, and that no reader needs the target's files.</summary>
     /// <exception cref="BackupTargetException">The lock was removed, or there is a <see cref="ReaderHold"/>.</exception>
     public async Task EnsureExclusiveAsync(CancellationToken cancellationToken)
     {
         await EnsureHeldAsync(cancellationToken);
+        var interruptions = repository.Target.Line.Interruptions;
         await ReaderHold.RequireNoneAsync(repository.Target, time, cancellationToken);
+        if (repository.Target.Line.Interruptions != interruptions)
+        {
+            // Another writer may have taken the lock while the listing of the holds waited.
+            await EnsureHeldAsync(cancellationToken);
+        }
+    }
+
+    /// <summary>Deletes a file that a reader could need. Calls <see cref="EnsureExclusiveAsync"/> first, and again if the deletion must wait.</summary>
+    public async Task PruneFileAsync(string name, CancellationToken cancellationToken)
+    {
+        await EnsureExclusiveAsync(cancellationToken);
+        await repository.Target.DeleteGuardedAsync(name, EnsureExclusiveAsync, cancellationToken);
     }
 
     public async ValueTask DisposeAsync()

@@ -123,7 +123,7 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
             }
 
             await targetLock.EnsureExclusiveAsync(cancellationToken);
-            await _repository.DeleteManifestAsync(files.Key, cancellationToken);
+            await _repository.DeleteManifestAsync(files.Key, targetLock, cancellationToken);
             foreach (var file in files.Where(file => !file.Name.EndsWith(".json", StringComparison.Ordinal)))
             {
                 await _repository.Target.DeleteAsync(file.Name, cancellationToken);
@@ -302,8 +302,7 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
         _freedBytes += file.Length;
         if (targetLock is not null)
         {
-            await targetLock.EnsureExclusiveAsync(cancellationToken);
-            await _repository.Target.DeleteAsync(file.Name, cancellationToken);
+            await targetLock.PruneFileAsync(file.Name, cancellationToken);
         }
     }
 

@@ -241,10 +241,10 @@ internal sealed class BackupRepository(IBackupTarget target)
     }
 
     /// <summary>Deletes both copies of a manifest. An interruption leaves either a whole snapshot or none.</summary>
-    public async Task DeleteManifestAsync(string name, CancellationToken cancellationToken)
+    public async Task DeleteManifestAsync(string name, BackupLock targetLock, CancellationToken cancellationToken)
     {
         await target.WriteAsync(PendingOf(name), ReadOnlyMemory<byte>.Empty, cancellationToken);
-        await target.DeleteAsync(BackupLayout.ManifestOf(name), cancellationToken);
+        await targetLock.PruneFileAsync(BackupLayout.ManifestOf(name), cancellationToken);
         await target.DeleteAsync(BackupLayout.CopyOf(BackupLayout.ManifestOf(name)), cancellationToken);
         await target.DeleteAsync(PendingOf(name), cancellationToken);
     }

@@ -37,6 +37,7 @@ internal sealed class ReaderHold(IBackupTarget target, TimeProvider time) : IAsy
         CancellationToken cancellationToken
     )
     {
+        using var scope = RequestScope.Begin(priority: RequestPriority.Control);
         var holds = await target
             .ListAsync(BackupLayout.Snapshots, cancellationToken)
             .Select(file => file.Name)

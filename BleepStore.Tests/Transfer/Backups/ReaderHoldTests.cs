@@ -41,8 +41,8 @@ public sealed class ReaderHoldTests : BackupTest
     [Fact]
     public async Task A_reader_that_arrives_during_a_prune_stops_it()
     {
-        await BackUpAndDeleteAsync();
-        var needed = await BackUpAndDeleteAsync(seed: 2);
+        var needed = await BackUpAndDeleteAsync();
+        await BackUpAndDeleteAsync(seed: 2);
         await BackUpAsync();
         var packs = FilesIn("packs");
         await using var hold = new ReaderHold(Target, TimeProvider.System);
@@ -55,6 +55,7 @@ public sealed class ReaderHoldTests : BackupTest
 
         (await Repository.ListSnapshotsAsync(Token))[0].ShouldBe(needed);
         FilesIn("packs").ShouldBe(packs);
+        await VerifyAsync(snapshots: 3);
     }
 
     [Theory]

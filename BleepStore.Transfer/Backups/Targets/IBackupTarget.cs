@@ -41,6 +41,13 @@ internal interface IBackupTarget : IAsyncDisposable
 
     /// <summary>Deletes a file if it exists.</summary>
     ValueTask DeleteAsync(string name, CancellationToken cancellationToken);
+
+    /// <summary>Deletes a file if it exists, with a check that replaces the one of <see cref="GuardChanges"/> for this deletion alone.</summary>
+    ValueTask DeleteGuardedAsync(
+        string name,
+        Func<CancellationToken, Task> check,
+        CancellationToken cancellationToken
+    ) => DeleteAsync(name, cancellationToken);
 }
 
 /// <summary>The name and size of a file in a backup target.</summary>

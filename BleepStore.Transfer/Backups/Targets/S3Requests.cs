@@ -14,23 +14,29 @@ internal sealed class S3Requests(TransferLine line)
     public Task<T> ReadAsync<T>(Func<CancellationToken, Task<T>> request, CancellationToken cancellationToken) =>
         RunAsync(_ => AttemptAsync(stall => request(stall.Token), cancellationToken), cancellationToken);
 
-    public Task<T> ChangeAsync<T>(Func<CancellationToken, Task<T>> request, CancellationToken cancellationToken) =>
-        UploadAsync(ReadOnlyMemory<byte>.Empty, (_, token) => request(token), cancellationToken);
+    /// <summary>Sends a change that has no data.</summary>
+    /// <param name="ownCheck">Replaces <see cref="Check"/> for this request.</param>
+    public Task<T> ChangeAsync<T>(
+        Func<CancellationToken, Task<T>> request,
+        CancellationToken cancellationToken,
+        Func<CancellationToken, Task>? ownCheck = null
+    ) => UploadAsync(ReadOnlyMemory<byte>.Empty, (_, token) => request(token), cancellationToken, ownCheck);
 
     public Task<T> UploadAsync<T>(
         ReadOnlyMemory<byte> content,
         Func<UploadBody, CancellationToken, Task<T>> request,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        Func<CancellationToken, Task>? ownCheck = null
     )
     {
         return RunAsync(CheckAndSendAsync, cancellationToken);
 
         async Task<T> CheckAndSendAsync(TransferRetry retry)
         {
-            retry.Check = Check;
+            retry.Check = ownCheck ?? Check;
             var interruptions = line.Interruptions;
             if (
-                Check is { } check
+                retry.Check is { } check
                 && (retry.Failures > 0 || interruptions != Interlocked.Read(ref _checkedInterruptions))
             )
             {

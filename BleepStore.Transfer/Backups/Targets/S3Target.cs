@@ -105,14 +105,22 @@ internal sealed class S3Target : IBackupTarget
         } while (next is not null);
     }
 
-    public async ValueTask DeleteAsync(string name, CancellationToken cancellationToken) =>
+    public ValueTask DeleteAsync(string name, CancellationToken cancellationToken) =>
+        DeleteGuardedAsync(name, check: null, cancellationToken);
+
+    public async ValueTask DeleteGuardedAsync(
+        string name,
+        Func<CancellationToken, Task>? check,
+        CancellationToken cancellationToken
+    ) =>
         await GuardAsync(
             "deleted",
             name,
             () =>
                 _requests.ChangeAsync(
                     token => _client.DeleteObjectAsync(_bucket, _prefix + name, token),
-                    cancellationToken
+                    cancellationToken,
+                    check
                 ),
             cancellationToken
         );
