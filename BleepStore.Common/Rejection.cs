@@ -27,6 +27,9 @@ internal sealed record Rejection(HttpStatusCode Status, bool IsExplicit, bool Is
     /// <summary>The number of requests that the server had accepted from this process.</summary>
     public long Accepted { get; init; }
 
+    /// <summary>The URL path of a rejected read, which is the same for all versions and parts of an object.</summary>
+    public string? ReadPath { get; init; }
+
     /// <summary>Returns null for any other response. The response's body stays readable.</summary>
     public static async ValueTask<Rejection?> FindAsync(
         HttpMethod method,

@@ -38,7 +38,8 @@ internal sealed class ThrottleHandler(HttpMessageHandler inner, TimeProvider tim
             response = await base.SendAsync(request, cancellationToken);
             if (await Rejection.FindAsync(request.Method, response, cancellationToken) is { } rejection)
             {
-                scope.Rejection = turn.OnRejected(request, rejection);
+                var path = rejection.IsRead ? request.RequestUri!.AbsolutePath : null;
+                scope.Rejection = turn.OnRejected(request, rejection with { ReadPath = path });
                 scope.OnHeldUp(rejection);
             }
             else if (response.StatusCode < HttpStatusCode.InternalServerError)

@@ -4,7 +4,12 @@ namespace BleepStore.Common;
 /// <param name="onWaiting">Receives the failure when an outage begins, and null when it ends.</param>
 internal sealed class TransferPolicy(TransferLimits limits, TimeProvider time, Action<Exception?>? onWaiting = null)
 {
+    // One failed request proves nothing about the others, because it may have been the only one in progress.
+    private const int RejectionsThatEndACommand = 3;
+
     private long _responses;
+    private int _finalRejections;
+    private string? _lastReadPath;
     private bool _isWaiting;
     private volatile bool _hasGivenUp;
     private volatile bool _wasThrottled;
@@ -19,6 +24,9 @@ internal sealed class TransferPolicy(TransferLimits limits, TimeProvider time, A
 
     /// <summary>True if an outage has outlasted the limit and continues. Other requests do not wait for it again.</summary>
     public bool HasGivenUp => _hasGivenUp;
+
+    /// <summary>Receives the failure when the server still throttles requests in general after <see cref="HasGivenUp"/>.</summary>
+    public Action<Exception>? OnOnlyThrottling { get; set; }
 
     /// <summary>Starts counting the failures of one request. Call it before the first attempt.</summary>
     /// <param name="own">Replaces <see cref="Limits"/> for this request.</param>
@@ -56,6 +64,7 @@ internal sealed class TransferPolicy(TransferLimits limits, TimeProvider time, A
     {
         Interlocked.Increment(ref _responses);
         _hasGivenUp = false;
+        Volatile.Write(ref _finalRejections, 0);
         EndWait();
     }
 
@@ -81,6 +90,23 @@ internal sealed class TransferPolicy(TransferLimits limits, TimeProvider time, A
     }
 
     public void GiveUp() => _hasGivenUp = true;
+
+    /// <summary>Gives up a throttled request.</summary>
+    public void GiveUp(Exception cause, Rejection? rejection)
+    {
+        GiveUp();
+        if (rejection is not { IsGeneral: true })
+        {
+            return;
+        }
+
+        var previous = Interlocked.Exchange(ref _lastReadPath, rejection.ReadPath);
+        var isSameObject = previous is not null && previous == rejection.ReadPath;
+        if (!isSameObject && Interlocked.Increment(ref _finalRejections) >= RejectionsThatEndACommand)
+        {
+            OnOnlyThrottling?.Invoke(cause);
+        }
+    }
 }
 
 /// <summary>What a failed attempt means for the next one.</summary>

@@ -122,7 +122,7 @@ internal sealed class TransferRetry(TransferPolicy policy, TransferLimits limits
 
         if (limits.RequiresContact && (!hasTime || policy.HasGivenUp))
         {
-            policy.GiveUp();
+            policy.GiveUp(cause, rejection);
             return false;
         }
 

@@ -67,32 +67,19 @@ internal sealed class ImportRun(
         return buckets;
     }
 
-    public async Task ImportAsync(IEnumerable<BucketMapping> buckets, CancellationToken cancellationToken)
-    {
-        var copied = new ConcurrentDictionary<BucketMapping, Func<Task>>();
-        await ForEachBucketAsync(
-            buckets,
-            "not copied",
-            async bucket => copied[bucket] = await BucketImport.RunAsync(this, bucket, cancellationToken),
+    public Task ImportAsync(IEnumerable<BucketMapping> buckets, CancellationToken cancellationToken) =>
+        StopIfOnlyThrottledAsync(
+            token => CopyAsync(buckets, token),
+            "The remaining keys and buckets were not copied, and lifecycle rules, access logging and quotas may be missing.",
             cancellationToken
         );
 
-        // Apply the lifecycle rules, access logging and quotas after all buckets exist, because access logging can refer to another bucket.
-        await ForEachBucketAsync(copied.Keys, "not preserved", bucket => copied[bucket](), cancellationToken);
-        Space.ReportShortage(Progress);
-        WarnOfHiddenKeys();
-    }
-
-    public async Task VerifyAsync(IEnumerable<BucketMapping> buckets, CancellationToken cancellationToken)
-    {
-        await ForEachBucketAsync(
-            buckets,
-            BucketComparison.NotCompared,
-            bucket => BucketComparison.RunAsync(this, bucket, cancellationToken),
+    public Task VerifyAsync(IEnumerable<BucketMapping> buckets, CancellationToken cancellationToken) =>
+        StopIfOnlyThrottledAsync(
+            token => CompareAsync(buckets, token),
+            "The remaining keys and buckets were not compared.",
             cancellationToken
         );
-        WarnOfHiddenKeys();
-    }
 
     /// <summary>Records what the run must say about a source bucket at its end. Call this after reading the bucket's settings.</summary>
     public void NoteSource(RemoteBucket bucket)
@@ -170,6 +157,75 @@ internal sealed class ImportRun(
     }
 
     public void Dispose() => _slots.Dispose();
+
+    // Each queued key would otherwise wait for a Retry-After of its own.
+    private async Task StopIfOnlyThrottledAsync(
+        Func<CancellationToken, Task> work,
+        string consequence,
+        CancellationToken cancellationToken
+    )
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Exception? cause = null;
+        Source.Line.Policy.OnOnlyThrottling = Stop;
+        Target.Line.Policy.OnOnlyThrottling = Stop;
+        try
+        {
+            await work(stop.Token);
+        }
+        catch (Exception e) when (cause is not null && RemoteFailures.IsFailure(e, cancellationToken))
+        {
+            // The stop has canceled the keys in progress.
+        }
+        finally
+        {
+            Source.Line.Policy.OnOnlyThrottling = null;
+            Target.Line.Policy.OnOnlyThrottling = null;
+        }
+
+        if (cause is not null)
+        {
+            Progress.Report(
+                ImportCount.Failed,
+                "incomplete",
+                "stopped because a server keeps throttling",
+                $"{RemoteFailures.Describe(cause)} {consequence} Run the command again later."
+            );
+        }
+
+        void Stop(Exception failure)
+        {
+            cause ??= failure;
+            stop.Cancel();
+        }
+    }
+
+    private async Task CopyAsync(IEnumerable<BucketMapping> buckets, CancellationToken cancellationToken)
+    {
+        var copied = new ConcurrentDictionary<BucketMapping, Func<Task>>();
+        await ForEachBucketAsync(
+            buckets,
+            "not copied",
+            async bucket => copied[bucket] = await BucketImport.RunAsync(this, bucket, cancellationToken),
+            cancellationToken
+        );
+
+        // Apply the lifecycle rules, access logging and quotas after all buckets exist, because access logging can refer to another bucket.
+        await ForEachBucketAsync(copied.Keys, "not preserved", bucket => copied[bucket](), cancellationToken);
+        Space.ReportShortage(Progress);
+        WarnOfHiddenKeys();
+    }
+
+    private async Task CompareAsync(IEnumerable<BucketMapping> buckets, CancellationToken cancellationToken)
+    {
+        await ForEachBucketAsync(
+            buckets,
+            BucketComparison.NotCompared,
+            bucket => BucketComparison.RunAsync(this, bucket, cancellationToken),
+            cancellationToken
+        );
+        WarnOfHiddenKeys();
+    }
 
     private void WarnOfHiddenKeys()
     {
