@@ -109,7 +109,8 @@ internal sealed class TransferRetry(TransferPolicy policy, TransferLimits limits
 
         if (limits.RequiresContact && !policy.HasContact)
         {
-            return _waited + (rejection?.RetryAfter ?? TimeSpan.Zero) < ThrottlingWithoutContact;
+            // The coming Retry-After does not count, because a long one would leave no second attempt.
+            return _waited < ThrottlingWithoutContact;
         }
 
         var hasTime = _waited + (rejection?.RetryAfter ?? TimeSpan.Zero) < limits.Throttling;
