@@ -88,7 +88,7 @@ internal sealed class RestoreDestination(IMetadataStore metadata, TimeProvider t
         return bucket;
     }
 
-    // Whoever removed a setting from the original bucket chose to. An application that created the bucket again never knew the setting.
+    // A setting that the original bucket lacks was removed on purpose. An application that re-created the bucket never knew the setting.
     private static void ReviewAccess(
         BucketRecord source,
         BucketRecord bucket,
