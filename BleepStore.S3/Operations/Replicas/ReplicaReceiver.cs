@@ -279,7 +279,8 @@ internal sealed class ReplicaReceiver(
         await RequireReadyAsync(request.Bucket, cancellationToken);
         var (version, note) = await rules.AdaptAsync(request, sent, cancellationToken);
         await rules.RequireAddableAsync(request, version, cancellationToken);
-        return (version, note);
+        var order = await ReplicaOrder.ChooseAsync(metadata, request.Bucket, version, cancellationToken);
+        return (version with { Order = order }, note);
     }
 
     /// <summary>Finds the stored copy of a version. Throws if a different version has its ID, because that version must not be replaced.</summary>

@@ -49,7 +49,7 @@ internal sealed class ReplicaUploads(
     {
         var bucket = request.Bucket;
         var (version, _) = await receiver.PrepareAsync(request, sent, cancellationToken);
-        var mark = UploadMark.Replica(version.VersionId) with { IdSuffix = Identify(request, version) };
+        var mark = UploadMark.Replica(version.VersionId) with { IdSuffix = Identify(request, version, sent.Order) };
         var open = await metadata.ListUploadsAsync(
             bucket.BucketId,
             new UploadListQuery(version.Key, "", null, null, S3Limits.MaxListKeys),
@@ -227,10 +227,10 @@ internal sealed class ReplicaUploads(
         && !((ChecksumAlgorithm)checksum.Algorithm).Info().CanBeFullObject;
 
     // The version ID is not enough: successive null versions share it, and the encryption of the parts is fixed when the upload starts.
-    private static string Identify(S3Request request, ObjectRecord version) =>
+    private static string Identify(S3Request request, ObjectRecord version, long sentOrder) =>
         ReplicationQueue.Hash(
             FormattableString.Invariant(
-                $"{request.CallerId} {version.Order} {version.Size} {version.ETag} {version.Encryption?.Mode} {version.Encryption?.KeyId}"
+                $"{request.CallerId} {sentOrder} {version.Size} {version.ETag} {version.Encryption?.Mode} {version.Encryption?.KeyId}"
             )
         )[..16];
 

@@ -30,6 +30,7 @@ public sealed class LifetimeTests(ITestOutputHelper output)
     [InlineData(4)]
     [InlineData(1175371041)]
     [InlineData(1175371043)]
+    [InlineData(1686592735)]
     public async Task Fixed_seeds_pass(int seed) =>
         await RunAsync([LifetimePlan.Draw(seed)], (await SharedServers.GetPostgresAsync()).ConnectionString);
 
