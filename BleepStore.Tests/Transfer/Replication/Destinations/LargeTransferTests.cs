@@ -65,6 +65,24 @@ public sealed class LargeTransferTests(SitesFixture sites, ITestOutputHelper out
     }
 
     [Fact]
+    public async Task A_transfer_resumes_although_a_newer_version_has_changed_its_place()
+    {
+        var link = await LinkAsync(RemoteTarget.BleepStoreProtocol);
+        var late = await link.PutPartsAsync("k", sizes: [PartBytes, PartBytes, 100]);
+        var newer = await link.PutAsync("k", "");
+        await InterruptAsync(link, late);
+        _proxy.Answer = Count;
+        var import = await SimulatedImport.CopyAsync(sites, link, "k", [newer], secondsBack: 600);
+        await import.SendAsync("k", newer);
+
+        await link.SendAsync("k", late);
+
+        _sentBytes.ShouldBeLessThan(PartBytes);
+        (await link.ListAsync()).Select(version => version.VersionId).ShouldBe([newer, late]);
+        await ShouldLeaveNoUploadAsync(link);
+    }
+
+    [Fact]
     public async Task The_upload_of_a_deleted_version_is_aborted_and_never_resumed_for_another()
     {
         var link = await LinkAsync(RemoteTarget.S3Protocol);

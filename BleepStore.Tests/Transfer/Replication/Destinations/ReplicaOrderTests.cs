@@ -1,6 +1,5 @@
-using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
-using Microsoft.Extensions.DependencyInjection;
+using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Transfer.Replication.Destinations;
 
@@ -9,8 +8,6 @@ public sealed class ReplicaOrderTests(SitesFixture sites) : IClassFixture<SitesF
 {
     private const string Key = "k";
     private const int Marker = 2;
-
-    private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     // Each delivery is a version's index, with "i" if the import sends it. An import moves the orders back by up to a second, or by as
     // much as the source's clock was ahead.
@@ -30,7 +27,7 @@ public sealed class ReplicaOrderTests(SitesFixture sites) : IClassFixture<SitesF
             ids[index] = index == Marker ? await link.MarkAsync(Key) : await link.PutAsync(Key, "");
         }
 
-        var import = await ImportAsync(link, ids, secondsBack);
+        var import = await SimulatedImport.CopyAsync(sites, link, Key, ids, secondsBack);
 
         foreach (var delivery in deliveries.Split(' '))
         {
@@ -46,7 +43,7 @@ public sealed class ReplicaOrderTests(SitesFixture sites) : IClassFixture<SitesF
     {
         var link = await CreateLinkAsync();
         string[] ids = [await link.PutPartsAsync(Key), await link.PutAsync(Key, ""), await link.PutAsync(Key, "")];
-        var import = await ImportAsync(link, ids[1..], secondsBack: 600);
+        var import = await SimulatedImport.CopyAsync(sites, link, Key, ids[1..], secondsBack: 600);
         await import.SendAsync(Key, ids[1]);
         await import.SendAsync(Key, ids[2]);
 
@@ -55,32 +52,64 @@ public sealed class ReplicaOrderTests(SitesFixture sites) : IClassFixture<SitesF
         (await ListOldestFirstAsync(link)).ShouldBe(ids);
     }
 
+    [Theory]
+    [InlineData("null")]
+    [InlineData("0c4d0f1e-7a55-4b1c-9d3e-2f6a8b7c5d41")]
+    public async Task A_version_whose_ID_holds_no_order_keeps_the_order_that_was_sent(string id)
+    {
+        var link = await CreateLinkAsync();
+        var late = await CreateTemplateAsync(link) with { VersionId = id };
+        var newer = await link.PutAsync(Key, "");
+        var import = await SimulatedImport.CopyAsync(sites, link, Key, [newer], secondsBack: 600);
+        await import.SendAsync(Key, newer);
+        await SimulatedImport.InsertAsync(link.Server, link.Source, late);
+
+        await link.SendAsync(Key, id);
+
+        var standby = link with { Source = link.Copy };
+        var stored = (await standby.JobAsync(Key, id)).Version;
+        AddReplica.OriginalOrderOf(stored).ShouldBe(late.Order);
+        (await ListOldestFirstAsync(link)).ShouldBe([id, newer]);
+    }
+
+    [Theory]
+    [InlineData(100)]
+    [InlineData(101)]
+    public async Task A_late_version_is_compared_with_at_most_100_others(int newerVersions)
+    {
+        var link = await CreateLinkAsync();
+        var template = await CreateTemplateAsync(link);
+        var oldest = template.Order - TimeSpan.TicksPerHour;
+        for (var index = 1; index <= newerVersions; index++)
+        {
+            var original = oldest + (index * 10 * TimeSpan.TicksPerSecond);
+            var imported = template with
+            {
+                VersionId = VersionIds.Of(original, salt: 0),
+                Order = original - TimeSpan.TicksPerHour,
+            };
+            await SimulatedImport.InsertAsync(link.Server, link.Copy, imported);
+        }
+
+        var late = template with { VersionId = VersionIds.Of(oldest, salt: 0), Order = oldest };
+        await SimulatedImport.InsertAsync(link.Server, link.Source, late);
+
+        await link.SendAsync(Key, late.VersionId);
+
+        var newestFirst = await link.ListAsync();
+        newestFirst.Count.ShouldBe(newerVersions + 1);
+        newestFirst[100].VersionId.ShouldBe(late.VersionId);
+    }
+
     private static async Task<IEnumerable<string>> ListOldestFirstAsync(ReplicaLink link) =>
         (await link.ListAsync()).Select(version => version.VersionId).Reverse();
 
-    /// <summary>Copies empty versions to a new bucket under earlier orders, and links that bucket to the same standby.</summary>
-    private async Task<ReplicaLink> ImportAsync(ReplicaLink link, string[] ids, int secondsBack)
+    /// <summary>Returns an empty version of another key, to derive the tested versions from.</summary>
+    private static async Task<ObjectRecord> CreateTemplateAsync(ReplicaLink link)
     {
-        var name = await sites.CreateBucketAsync(link.Server.Client);
-        var metadata = link.Server.Services.GetRequiredService<IMetadataStore>();
-        var bucket = (await metadata.FindBucketAsync(name, Token))!;
-        foreach (var id in ids)
-        {
-            var version = (await link.JobAsync(Key, id)).Version;
-            var command = new AddReplica
-            {
-                Time = version.LastModified,
-                Bucket = name,
-                BucketId = bucket.BucketId,
-                Version = version with { Order = version.Order - (secondsBack * TimeSpan.TicksPerSecond) },
-            };
-            (await metadata.ExecuteAsync(command, Token)).IsDone.ShouldBeTrue();
-        }
-
-        return link with
-        {
-            Source = name,
-        };
+        var id = await link.PutAsync("template", "");
+        var job = await link.JobAsync("template", id);
+        return job.Version with { Key = Key };
     }
 
     private async Task<ReplicaLink> CreateLinkAsync()
