@@ -1,8 +1,6 @@
-using System.Net;
 using System.Xml.Linq;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Tests.Faults.Crash;
-using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Faults.Tiering;
 using BleepStore.Tests.Support.Repository;
 
 namespace BleepStore.Tests.Deployment.Packaging;
@@ -84,7 +82,7 @@ public sealed class ReleasedPackageTests(ReleaseBuild release)
     }
 
     [Fact]
-    public async Task The_native_binary_serves_a_request()
+    public async Task The_native_binary_serves_and_compresses_through_kills_and_restores()
     {
         using var home = new TemporaryDirectory();
         await RunSdkAsync(
@@ -99,16 +97,8 @@ public sealed class ReleasedPackageTests(ReleaseBuild release)
             home.Join("native")
         );
 
-        await using var server = await ServerProcess.StartAsync(
-            new ServerProcessOptions { Executable = home.Join("native", "bleepstore") },
-            Token
-        );
-        using var client = new CrashClient { Endpoint = server.S3Url, Name = "photos" };
-        (await client.SendAsync("PUT", "/photos", [], Token)).Expect(HttpStatusCode.OK);
-        (await client.PutAsync("a", SeededBytes.Create(300_000, seed: 1), Token)).Expect(HttpStatusCode.OK);
-        (await client.SendAsync("GET", "/photos/a", [], Token))
-            .Expect(HttpStatusCode.OK)
-            .Body.ShouldBe(SeededBytes.Create(300_000, seed: 1));
+        await using var journey = new CompressionJourney(home.Join("native", "bleepstore"));
+        await journey.RunAsync();
     }
 
     private static Task<string> RunSdkAsync(string directory, params string[] arguments) =>

@@ -46,6 +46,9 @@ internal sealed class TieredSite : IAsyncDisposable
     /// <summary>The configuration for the next start.</summary>
     public Dictionary<string, string> Settings { get; }
 
+    /// <summary>Another build for the server and the commands, or null for this one.</summary>
+    public string? Executable { get; init; }
+
     public ServerProcess Server => _server ?? throw new InvalidOperationException("The server has not been started.");
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -104,6 +107,7 @@ internal sealed class TieredSite : IAsyncDisposable
         var options = new ServerProcessOptions
         {
             DataDirectory = PathOf("run"),
+            Executable = Executable ?? RepositoryPaths.ServerExecutable,
             Port = _port,
             Environment = environment,
         };
@@ -124,6 +128,17 @@ internal sealed class TieredSite : IAsyncDisposable
 
     public async Task<(int ExitCode, string Output)> TryRunAsync(params string[] arguments)
     {
+        if (Executable is not null)
+        {
+            var command = new ToolCommand(Executable, arguments)
+            {
+                Environment = Variables,
+                WorkingDirectory = PathOf("run"),
+            };
+            var result = await ToolProcess.RunAsync(command, Token);
+            return (result.ExitCode, result.StandardOutput + result.StandardError);
+        }
+
         await using var output = new StringWriter();
         return (await CommandLineApp.RunAsync(arguments, Variables, output, output), output.ToString());
     }
@@ -153,12 +168,15 @@ internal sealed class TieredSite : IAsyncDisposable
     public async Task RestartWithoutTiersAsync()
     {
         (await Server.StopAsync(Token)).ShouldBe(ExitCodes.Success);
+        RemoveTiers();
+        await StartAsync();
+    }
+
+    public void RemoveTiers() =>
         Settings
             .Keys.Where(key => key.StartsWith("storage.tiers.", StringComparison.Ordinal))
             .ToList()
             .ForEach(key => Settings.Remove(key));
-        await StartAsync();
-    }
 
     public async ValueTask DisposeAsync()
     {
