@@ -25,11 +25,13 @@ internal sealed class SegmentCopier(
 
     /// <summary>Returns the segment of the copy, which the caller must commit or discard through <see cref="ContentWriter"/>.</summary>
     /// <param name="source">A blob that the caller has pinned.</param>
+    /// <param name="onWritten">Called between the write and the verification.</param>
     /// <exception cref="IOException">The source is unreadable, or the copy failed or differs from the source. The copy has been discarded.</exception>
     public async Task<Segment> CopyAsync(
         Segment source,
         BlobAddress address,
         MoveBudget budget,
+        Action onWritten,
         CancellationToken cancellationToken
     )
     {
@@ -73,6 +75,7 @@ internal sealed class SegmentCopier(
         try
         {
             crashPoints.Hit("tier.copied");
+            onWritten();
             var interruptions = transfer.Interruptions;
             await VerifyAsync(copy, length, content, cancellationToken);
             if (transfer.Interruptions != interruptions && address.Tier is { } tier)

@@ -29,6 +29,10 @@ internal sealed class TierBacklog(IMetadataStore metadata, LifecycleSettings set
     private readonly Lock _lock = new();
     private readonly Dictionary<(string Tier, string Bucket), VersionTotal> _due = [];
     private long _publishedAt = time.GetTimestamp();
+    private long _counts;
+
+    /// <summary>Grows whenever the survey has counted a bucket.</summary>
+    public long Counts => Interlocked.Read(ref _counts);
 
     /// <summary>Returns the backlog by tier name. A tier for which nothing is due has no entry.</summary>
     public async ValueTask<IReadOnlyDictionary<string, TierDue>> ReadAsync(CancellationToken cancellationToken) =>
@@ -48,17 +52,28 @@ internal sealed class TierBacklog(IMetadataStore metadata, LifecycleSettings set
         }
     }
 
-    public void Set(string tier, string bucket, VersionTotal due)
+    /// <summary>Records what the survey has found.</summary>
+    public void Count(string tier, string bucket, VersionTotal due)
     {
         lock (_lock)
         {
-            if (due.Versions > 0)
+            Interlocked.Increment(ref _counts);
+            Set(tier, bucket, due);
+        }
+    }
+
+    /// <summary>
+    /// Records what a pass has failed to move. A survey that ran meanwhile may have found versions that the pass did not see. Its count then
+    /// stays, so that the next pass starts at once.
+    /// </summary>
+    /// <param name="countsAtStart">The value of <see cref="Counts"/> when the pass began.</param>
+    public void EndPass(string tier, string bucket, VersionTotal failed, long countsAtStart)
+    {
+        lock (_lock)
+        {
+            if (Counts == countsAtStart || _due.GetValueOrDefault((tier, bucket)).Versions <= failed.Versions)
             {
-                _due[(tier, bucket)] = due;
-            }
-            else
-            {
-                _due.Remove((tier, bucket));
+                Set(tier, bucket, failed);
             }
         }
     }
@@ -134,6 +149,18 @@ internal sealed class TierBacklog(IMetadataStore metadata, LifecycleSettings set
             );
 
     private static long Number(string text) => long.Parse(text, CultureInfo.InvariantCulture);
+
+    private void Set(string tier, string bucket, VersionTotal due)
+    {
+        if (due.Versions > 0)
+        {
+            _due[(tier, bucket)] = due;
+        }
+        else
+        {
+            _due.Remove((tier, bucket));
+        }
+    }
 
     private string? Format(Dictionary<string, TierDue> published)
     {

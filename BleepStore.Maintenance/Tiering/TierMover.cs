@@ -73,6 +73,7 @@ internal sealed partial class TierMover(
             return;
         }
 
+        var countsAtStart = backlog.Counts;
         using var pass = new Pass(tier, rate);
         await Parallel.ForEachAsync(
             ReadDueAsync(pass, cancellationToken),
@@ -81,7 +82,7 @@ internal sealed partial class TierMover(
         );
         foreach (var bucket in pass.Scanned)
         {
-            backlog.Set(tier.Name, bucket, pass.Failed.GetValueOrDefault(bucket));
+            backlog.EndPass(tier.Name, bucket, pass.Failed.GetValueOrDefault(bucket), countsAtStart);
         }
 
         if (pass.Moved is { Versions: > 0 } moved)

@@ -100,7 +100,7 @@ internal sealed partial class TransitionSurvey(
         _rest.OnEnd(hasActions: totals.Count > 0 || ReplicationPlan.Of(bucket) is not null);
         foreach (var tier in tiers.All)
         {
-            backlog.Set(tier.Name, bucket.Name, totals.GetValueOrDefault(tier.Name));
+            backlog.Count(tier.Name, bucket.Name, totals.GetValueOrDefault(tier.Name));
         }
     }
 

@@ -202,7 +202,7 @@ internal sealed class VersionMover(
                 steps.Skip(1).TakeWhile(_ => !isRejected),
                 new ParallelOptions
                 {
-                    MaxDegreeOfParallelism = MoveBudget.LargeBlobs,
+                    MaxDegreeOfParallelism = MoveBudget.LargeCopies,
                     CancellationToken = cancellationToken,
                 },
                 async (step, token) =>
@@ -263,7 +263,7 @@ internal sealed class VersionMover(
             {
                 var copy = await budget.RunAsync(
                     source.Length,
-                    () => copier.CopyAsync(source, CreateAddress(move), budget, cancellationToken),
+                    onWritten => copier.CopyAsync(source, CreateAddress(move), budget, onWritten, cancellationToken),
                     cancellationToken
                 );
                 copies.Add(new SegmentCopy(source.BlobId, copy));
