@@ -17,6 +17,12 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
     /// <summary>The <see cref="StoredBlob.Backend"/> value for this provider.</summary>
     public const string BackendName = "aws";
 
+    /// <summary>
+    /// How much of a body the client should send at once. The SDK's default of 8 KiB halves the TLS records, and so doubles the system calls.
+    /// Much more could take longer than a stall on a slow line.
+    /// </summary>
+    public const int SendBytes = 32 << 10;
+
     private const int MaxKeyBytes = 1024;
 
     // The page size for listing uploads. It is small because aborting each upload takes a separate request.

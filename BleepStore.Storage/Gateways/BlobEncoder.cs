@@ -10,7 +10,7 @@ internal abstract class BlobEncoder
     public abstract int DataSize { get; }
 
     /// <summary>Encodes the first <paramref name="length"/> bytes of the buffer in place and returns the encoded length.</summary>
-    public abstract int Encode(byte[] frame, int length);
+    public abstract int Encode(Span<byte> frame, int length);
 
     /// <summary>The format needed to read the blob back. Valid after the last frame is encoded.</summary>
     public abstract BlobFormat Format { get; }
@@ -25,9 +25,9 @@ internal sealed class FramedEncoder(BlobId id) : BlobEncoder
 
     public override BlobFormat Format { get; } = new FramedFormat(id);
 
-    public override int Encode(byte[] frame, int length)
+    public override int Encode(Span<byte> frame, int length)
     {
-        FrameLayout.WriteChecksum(id, _frames++, frame.AsSpan(0, length + FrameLayout.ChecksumSize));
+        FrameLayout.WriteChecksum(id, _frames++, frame[..(length + FrameLayout.ChecksumSize)]);
         return length + FrameLayout.ChecksumSize;
     }
 }
@@ -55,14 +55,14 @@ internal sealed class PlainEncoder : BlobEncoder
     }
 
     // Each checksum covers one 1 MiB chunk. The chunk size is a multiple of the frame size, so a frame never spans two chunks.
-    public override int Encode(byte[] frame, int length)
+    public override int Encode(Span<byte> frame, int length)
     {
         if (_length % PlainFormat.ChunkSize == 0)
         {
             _chunkChecksums.Add(0);
         }
 
-        _chunkChecksums[^1] = Crc32C.Append(_chunkChecksums[^1], frame.AsSpan(0, length));
+        _chunkChecksums[^1] = Crc32C.Append(_chunkChecksums[^1], frame[..length]);
         _length += length;
         return length;
     }

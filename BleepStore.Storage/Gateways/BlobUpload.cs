@@ -1,5 +1,3 @@
-using System.Buffers;
-
 namespace BleepStore.Storage.Gateways;
 
 /// <summary>
@@ -54,15 +52,17 @@ internal sealed class BlobUpload(
         calls.Copy?.UsesLine = true;
         try
         {
-            while (await ReadFrameAsync(content, cancellationToken) is { } frame)
+            // A full part is sent only once a frame has followed it, because it could be the last one.
+            for (var part = _part; await ReadFrameAsync(content, part, cancellationToken); )
             {
-                if (_part.Length >= _partSize)
+                if (part != _part)
                 {
                     await SendAsync(isLast: false, failure.Token);
+                    _part = part;
                 }
 
-                _part.Add(frame.Bytes, frame.Length);
                 await PaceAsync(cancellationToken);
+                part = _part.Length < _partSize ? _part : new Part();
             }
 
             cancellationToken.ThrowIfCancellationRequested();
@@ -96,19 +96,20 @@ internal sealed class BlobUpload(
         return Math.Max(DefaultPartSize, (minimum / FrameLayout.FrameSize + 1) * FrameLayout.FrameSize);
     }
 
-    /// <summary>Reads and encodes the next frame (a block of up to 64 KiB). Returns null at the end of the source.</summary>
-    private async ValueTask<(byte[] Bytes, int Length)?> ReadFrameAsync(
-        Stream content,
-        CancellationToken cancellationToken
-    )
+    /// <summary>Reads and encodes the next frame (a block of up to 64 KiB), and appends it to a part. Returns false at the end of the source.</summary>
+    private async ValueTask<bool> ReadFrameAsync(Stream content, Part part, CancellationToken cancellationToken)
     {
-        var frame = Part.Rent();
+        // Only the end of the source leaves a frame short.
+        if (_length % encoder.DataSize != 0)
+        {
+            return false;
+        }
+
+        var frame = part.GetNextFrame(declaredLength - _length);
         var filled = 0;
         while (
             filled < encoder.DataSize
-            && await content.ReadAsync(frame.AsMemory(filled, encoder.DataSize - filled), cancellationToken)
-                is var read
-                    and > 0
+            && await content.ReadAsync(frame[filled..encoder.DataSize], cancellationToken) is var read and > 0
         )
         {
             filled += read;
@@ -130,13 +131,13 @@ internal sealed class BlobUpload(
 
         if (filled == 0)
         {
-            ArrayPool<byte>.Shared.Return(frame);
-            return null;
+            return false;
         }
 
-        var stored = encoder.Encode(frame, filled);
+        var stored = encoder.Encode(frame.Span, filled);
+        part.Advance(stored);
         _stored += stored;
-        return (frame, stored);
+        return true;
     }
 
     private ValueTask PaceAsync(CancellationToken cancellationToken)

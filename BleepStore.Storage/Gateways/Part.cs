@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Numerics;
 
 namespace BleepStore.Storage.Gateways;
 
@@ -8,7 +9,12 @@ namespace BleepStore.Storage.Gateways;
 /// </summary>
 internal sealed class Part : ReadOnlyStream
 {
-    private readonly List<byte[]> _frames = [];
+    // The shared pool keeps only a few dozen buffers of each size. With a buffer per frame, the garbage collector would allocate and copy
+    // most of a large upload.
+    private const int MaxBufferBytes = 1 << 20;
+
+    private readonly List<byte[]> _buffers = [];
+    private readonly List<Memory<byte>> _frames = [];
     private long _length;
     private long _position;
 
@@ -21,15 +27,16 @@ internal sealed class Part : ReadOnlyStream
     /// <summary>Paces the asynchronous reads, with which an SDK sends the part. It hashes with synchronous ones.</summary>
     public BandwidthLimiter? Rate { get; set; }
 
-    public IEnumerable<ReadOnlyMemory<byte>> Frames =>
-        _frames.Select(
-            (frame, index) =>
-                (ReadOnlyMemory<byte>)
-                    frame.AsMemory(
-                        0,
-                        (int)Math.Min(FrameLayout.FrameSize, _length - ((long)index * FrameLayout.FrameSize))
-                    )
-        );
+    public IEnumerable<ReadOnlyMemory<byte>> Frames
+    {
+        get
+        {
+            for (var start = 0L; start < _length; start += FrameLayout.FrameSize)
+            {
+                yield return FrameAt(start)[..(int)Math.Min(FrameLayout.FrameSize, _length - start)];
+            }
+        }
+    }
 
     public override bool CanSeek => true;
 
@@ -41,34 +48,53 @@ internal sealed class Part : ReadOnlyStream
         set => _position = value;
     }
 
-    /// <summary>Creates a part from raw bytes that fit in one frame, without adding a checksum.</summary>
+    /// <summary>Creates a part from raw bytes, without adding checksums.</summary>
     public static Part Of(ReadOnlySpan<byte> bytes)
     {
         var part = new Part();
-        var frame = Rent();
-        bytes.CopyTo(frame);
-        part.Add(frame, bytes.Length);
+        while (!bytes.IsEmpty)
+        {
+            var length = Math.Min(bytes.Length, FrameLayout.FrameSize);
+            bytes[..length].CopyTo(part.GetNextFrame(bytes.Length).Span);
+            part.Advance(length);
+            bytes = bytes[length..];
+        }
+
         return part;
     }
 
-    /// <summary>Rents a frame buffer.</summary>
-    public static byte[] Rent() => ArrayPool<byte>.Shared.Rent(FrameLayout.FrameSize);
-
-    /// <summary>Appends a frame and takes ownership of its buffer. Only the last frame may be partial.</summary>
-    public void Add(byte[] frame, int length)
+    /// <summary>Returns the memory for the next frame, which <see cref="Advance"/> then appends.</summary>
+    /// <param name="expectedBytes">How much data will follow, or null if unknown. The part reserves no more, because admission counts on that.</param>
+    public Memory<byte> GetNextFrame(long? expectedBytes)
     {
-        _frames.Add(frame);
-        _length += length;
+        Invariant.Check(_length % FrameLayout.FrameSize == 0, "No frame can follow a partial one.");
+        if (_length == (long)_frames.Count * FrameLayout.FrameSize)
+        {
+            var wanted = Math.Clamp(Math.Min(_length, expectedBytes ?? _length), FrameLayout.FrameSize, MaxBufferBytes);
+            var size = 1 << BitOperations.Log2((ulong)wanted);
+            var buffer = ArrayPool<byte>.Shared.Rent(size);
+            _buffers.Add(buffer);
+            for (var start = 0; start < size; start += FrameLayout.FrameSize)
+            {
+                _frames.Add(buffer.AsMemory(start, FrameLayout.FrameSize));
+            }
+        }
+
+        return FrameAt(_length);
     }
+
+    /// <summary>Appends the frame from <see cref="GetNextFrame"/>. Only the last frame may be partial.</summary>
+    public void Advance(int length) => _length += length;
 
     /// <summary>Returns the buffers to the pool. Call this only after a successful upload; after a failure, the SDK may still be reading them.</summary>
     public void Recycle()
     {
-        foreach (var frame in _frames)
+        foreach (var buffer in _buffers)
         {
-            ArrayPool<byte>.Shared.Return(frame);
+            ArrayPool<byte>.Shared.Return(buffer);
         }
 
+        _buffers.Clear();
         _frames.Clear();
         _length = 0;
     }
@@ -91,11 +117,13 @@ internal sealed class Part : ReadOnlyStream
             var within = (int)(_position % FrameLayout.FrameSize);
             var length = (int)
                 Math.Min(Math.Min(FrameLayout.FrameSize - within, _length - _position), buffer.Length - count);
-            _frames[(int)(_position / FrameLayout.FrameSize)].AsSpan(within, length).CopyTo(buffer[count..]);
+            FrameAt(_position).Span.Slice(within, length).CopyTo(buffer[count..]);
             _position += length;
             count += length;
         }
 
         return count;
     }
+
+    private Memory<byte> FrameAt(long position) => _frames[(int)(position / FrameLayout.FrameSize)];
 }

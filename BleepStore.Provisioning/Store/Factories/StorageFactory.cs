@@ -207,7 +207,12 @@ internal abstract class StorageFactory : IAsyncDisposable
         // Get credentials now, so that startup can tell an authentication failure from an outage.
         await access.GetCredentials("S3").GetCredentialsAsync().WaitAsync(cancellationToken);
         // Disable the SDK's timeouts and retries, because GatewayObjectStorage applies its own.
-        var client = access.Connect(Timeout.InfiniteTimeSpan, retries: 0, options.UsePathStyle);
+        var client = access.Connect(
+            Timeout.InfiniteTimeSpan,
+            retries: 0,
+            options.UsePathStyle,
+            S3BlobProvider.SendBytes
+        );
         var provider = new S3BlobProvider(client, options.Bucket!, options.Prefix)
         {
             Classes = classes,

@@ -13,7 +13,7 @@ public sealed class AzureStorageTests(Azurite azurite) : ProviderContract, IClas
     {
         await using var provider = await ConnectAsync(NewPrefix());
         var upload = await provider.BeginUploadAsync(new NewObject(new BlobId(0, 1, 5000).ToString()), Token);
-        await upload.AddAsync(1, PartOf(TestBytes.Make(1000)), isLast: false, Token);
+        await upload.AddAsync(1, Part.Of(TestBytes.Make(1000)), isLast: false, Token);
         (await provider.ListAsync(next: null, Token)).Objects.ShouldBeEmpty();
     }
 

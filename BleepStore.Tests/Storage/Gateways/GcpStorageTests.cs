@@ -14,7 +14,7 @@ public sealed class GcpStorageTests(GcsFixture server) : ProviderContract, IClas
     {
         await using var provider = await ConnectAsync("unfinished/");
         var upload = await provider.BeginUploadAsync(new NewObject(new BlobId(0, 1, 5000).ToString()), Token);
-        await upload.AddAsync(1, PartOf(TestBytes.Make(256 << 10)), isLast: false, Token);
+        await upload.AddAsync(1, Part.Of(TestBytes.Make(256 << 10)), isLast: false, Token);
         (await provider.ListAsync(next: null, Token)).Objects.ShouldBeEmpty();
     }
 

@@ -109,11 +109,7 @@ public abstract class KeyNamingTests : ObjectStorageContract
     public async Task Data_written_by_another_program_is_not_treated_as_store_data()
     {
         var blob = await WriteAsync("changed", 3_000_000);
-        await _provider.PutAsync(
-            new NewObject("docs/changed", MustBeNew: false),
-            ProviderContract.PartOf(TestBytes.Make(10)),
-            Token
-        );
+        await _provider.PutAsync(new NewObject("docs/changed", MustBeNew: false), Part.Of(TestBytes.Make(10)), Token);
         await ShouldReadAsync(blob, 0, 3_000_000, 100_000);
 
         var other = (await _provider.FindAsync("docs/changed", Token)).Version;

@@ -91,7 +91,7 @@ public abstract class ProviderContract : ObjectStorageContract
         {
             await provider.PutAsync(
                 new NewObject(blob.Id.ToString(), MustBeNew: false),
-                PartOf(change([.. bytes])),
+                Part.Of(change([.. bytes])),
                 Token
             );
             var damage = await Should.ThrowAsync<BlobCorruptException>(async () =>
@@ -121,20 +121,6 @@ public abstract class ProviderContract : ObjectStorageContract
 
     /// <summary>Returns an unused location, even on servers that outlive a test run.</summary>
     internal static string NewPrefix() => Path.GetRandomFileName() + "/";
-
-    internal static Part PartOf(ReadOnlySpan<byte> bytes)
-    {
-        var part = new Part();
-        for (; !bytes.IsEmpty; bytes = bytes[Math.Min(bytes.Length, FrameLayout.FrameSize)..])
-        {
-            var frame = Part.Rent();
-            var length = Math.Min(bytes.Length, FrameLayout.FrameSize);
-            bytes[..length].CopyTo(frame);
-            part.Add(frame, length);
-        }
-
-        return part;
-    }
 
     /// <summary>Creates a provider client for the location under a prefix.</summary>
     private protected abstract ValueTask<IBlobProvider> ConnectAsync(string prefix);
