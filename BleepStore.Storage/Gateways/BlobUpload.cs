@@ -62,7 +62,9 @@ internal sealed class BlobUpload(
                 }
 
                 await PaceAsync(cancellationToken);
+#pragma warning disable CA2000 // Part needs no disposal.
                 part = _part.Length < _partSize ? _part : new Part();
+#pragma warning restore CA2000
             }
 
             cancellationToken.ThrowIfCancellationRequested();
