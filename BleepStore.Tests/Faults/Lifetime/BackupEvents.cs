@@ -245,7 +245,8 @@ internal static class BackupEvents
             var newest = bucket.Keys[key][0];
             if (!wanted.IsMarker && (newest.IsMarker || (overwrites && newest.ETag != wanted.ETag)))
             {
-                bucket.Add(key, wanted with { Id = world.NewName("?"), Written = world.Now });
+                var retention = wanted.Retention ?? Versions.DefaultRetention(world, bucket);
+                bucket.Add(key, wanted with { Id = world.NewName("?"), Written = world.Now, Retention = retention });
             }
         }
     }
