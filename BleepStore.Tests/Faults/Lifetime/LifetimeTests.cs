@@ -28,6 +28,8 @@ public sealed class LifetimeTests(ITestOutputHelper output)
     [Part(Parts.LongFaults)]
     [InlineData(2)]
     [InlineData(4)]
+    [InlineData(130903911)]
+    [InlineData(130903926)]
     [InlineData(1175371041)]
     [InlineData(1175371043)]
     [InlineData(1686592735)]

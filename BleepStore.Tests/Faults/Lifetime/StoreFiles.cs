@@ -5,7 +5,8 @@ internal static class StoreFiles
 {
     /// <summary>Acts like <c>rsync -a --delete</c>, which skips a file whose size and time in seconds are unchanged.</summary>
     /// <param name="isLive">True if a server uses the source, so that files can vanish or be locked.</param>
-    public static void Synchronize(string from, string to, bool isLive = false)
+    /// <param name="sameSecond">The extensions of files whose changes count as made in the second of their earlier copy.</param>
+    public static void Synchronize(string from, string to, bool isLive = false, string[]? sameSecond = null)
     {
         Directory.CreateDirectory(to);
         foreach (
@@ -24,9 +25,9 @@ internal static class StoreFiles
             {
                 if (entry is not FileInfo file)
                 {
-                    Synchronize(entry.FullName, copy.FullName, isLive);
+                    Synchronize(entry.FullName, copy.FullName, isLive, sameSecond);
                 }
-                else if (!copy.Exists || StampOf(copy) != StampOf(file))
+                else if (!copy.Exists || LooksChanged(file, copy, sameSecond ?? []))
                 {
                     file.CopyTo(copy.FullName, overwrite: true);
                 }
@@ -89,8 +90,11 @@ internal static class StoreFiles
             .GetDirectories(root, "??")
             .SelectMany(folder => Directory.GetFiles(folder, "*", SearchOption.AllDirectories));
 
-    private static (long Length, long Second) StampOf(FileInfo file) =>
-        (file.Length, file.LastWriteTimeUtc.Ticks / TimeSpan.TicksPerSecond);
+    private static bool LooksChanged(FileInfo file, FileInfo copy, string[] sameSecond) =>
+        file.Length != copy.Length
+        || (SecondOf(file) != SecondOf(copy) && !sameSecond.Contains(file.Extension, StringComparer.Ordinal));
+
+    private static long SecondOf(FileInfo file) => file.LastWriteTimeUtc.Ticks / TimeSpan.TicksPerSecond;
 
     private static bool IsSame(SavedFile? first, SavedFile? second) =>
         first is null || second is null ? first == second : first.Content.AsSpan().SequenceEqual(second.Content);

@@ -19,6 +19,9 @@ internal static class SuccessorEvents
         if (!isRename && world.Chance(70))
         {
             StoreFiles.Synchronize(old.Home, home, isLive: true);
+
+            // A deletion changes a pack and its index in place, so the second pass can miss it.
+            world.MayHaveOrphans = true;
         }
 
         await world.MidwayAsync();
@@ -31,7 +34,8 @@ internal static class SuccessorEvents
         }
         else
         {
-            StoreFiles.Synchronize(old.Home, home);
+            var sameSecond = world.Pick<string[]>([".pack", ".idx"], [".pack"], [".idx"]);
+            StoreFiles.Synchronize(old.Home, home, sameSecond: sameSecond);
         }
 
         store.Settings = old with
