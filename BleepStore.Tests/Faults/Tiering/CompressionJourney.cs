@@ -14,12 +14,12 @@ internal sealed class CompressionJourney(string? executable) : IAsyncDisposable
     private const int Readers = 3;
     private const int RangeBytes = 300_000;
 
-    // In this order, each kill leaves work for the next one.
+    // In this order, each kill leaves work for the next one. The first step occurs only while both parts are still uncompressed.
     private static readonly string[] Steps =
     [
+        "tier.part_moved:1",
         "compression.copied:2",
         "compression.verified:2",
-        "tier.part_moved:1",
         "tier.moved:2",
     ];
 
