@@ -10,7 +10,9 @@ internal sealed class CompressionJourney(string? executable) : IAsyncDisposable
 {
     private const string Bucket = CrashClient.Bucket;
     private const int Disks = 6;
-    private const int WholeObjects = 12;
+
+    // Seven can be converted before the first part, and a few more before each later kill.
+    private const int WholeObjects = 18;
     private const int Readers = 3;
     private const int RangeBytes = 300_000;
 
