@@ -39,6 +39,16 @@ internal static class StoreFiles
         }
     }
 
+    /// <summary>Returns true if a pack or its index differs between a stopped store and its copy.</summary>
+    public static bool HasOutdatedPack(string original, string copy) =>
+        Directory
+            .GetFiles(original, "*", SearchOption.AllDirectories)
+            .Where(path => Path.GetExtension(path) is ".pack" or ".idx")
+            .Select(path => Path.GetRelativePath(original, path))
+            .Any(name =>
+                !IsSame(Read(new FileInfo(Path.Join(original, name))), Read(new FileInfo(Path.Join(copy, name))))
+            );
+
     /// <summary>Reads the directories of a running server. Returns null if they changed meanwhile, so a result is the state of one moment.</summary>
     public static Dictionary<string, SavedFile?>? TryCapture(IReadOnlyList<string> roots)
     {

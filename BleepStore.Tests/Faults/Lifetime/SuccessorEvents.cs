@@ -19,9 +19,6 @@ internal static class SuccessorEvents
         if (!isRename && world.Chance(70))
         {
             StoreFiles.Synchronize(old.Home, home, isLive: true);
-
-            // A deletion changes a pack and its index in place, so the second pass can miss it.
-            world.MayHaveOrphans = true;
         }
 
         await world.MidwayAsync();
@@ -36,6 +33,9 @@ internal static class SuccessorEvents
         {
             var sameSecond = world.Pick<string[]>([".pack", ".idx"], [".pack"], [".idx"]);
             StoreFiles.Synchronize(old.Home, home, sameSecond: sameSecond);
+
+            // A deletion changes a pack and its index in place, so the second pass can miss it.
+            world.MayHaveOrphans |= StoreFiles.HasOutdatedPack(old.Home, home);
         }
 
         store.Settings = old with
