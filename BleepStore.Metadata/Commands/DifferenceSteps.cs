@@ -117,10 +117,13 @@ internal sealed record SetDestinationOrigin(string Bucket, ReplicationQueue Queu
                 Configurations = bucket.Configurations.SetItem(ReplicationPlan.Configuration, changed.Format()),
             }
         );
-        transaction.PutProperty(
-            Queue.Progress,
-            (progress with { Survey = null, NeedsVerification = progress.NeedsVerification || isReplaced }).Format()
-        );
+        var next = progress with
+        {
+            Survey = null,
+            NeedsVerification = progress.NeedsVerification || isReplaced,
+            Generation = progress.Generation + (isReplaced ? 1 : 0),
+        };
+        transaction.PutProperty(Queue.Progress, next.Format());
         return true;
     }
 }

@@ -103,7 +103,7 @@ internal sealed record ReplicationProgress(string Bucket, string Home)
     /// <summary>The number of surplus versions that were found at the destination after unknown outcomes.</summary>
     public long Duplicates { get; init; }
 
-    /// <summary>Increases when the operator resumes replication or the rules change. Failed tasks are then retried at once.</summary>
+    /// <summary>Increases when replication is resumed, the rules change or the site is replaced. The worker then probes and retries at once.</summary>
     public long Generation { get; init; }
 
     public static ReplicationProgress? Parse(string? text) =>

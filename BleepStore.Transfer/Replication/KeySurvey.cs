@@ -1,6 +1,7 @@
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.Transfer.Replication.Destinations;
 
 namespace BleepStore.Transfer.Replication;
 
@@ -13,6 +14,8 @@ internal sealed class KeySurvey(ReplicationContext context, string bucket, Repli
     private const int PageSize = 500;
 
     private static readonly TimeSpan UpgradeDelay = TimeSpan.FromSeconds(5);
+
+    private DestinationCheck? _knownProbe;
 
     /// <summary>Examines one page. Returns null if more work is waiting, or else the time after which to look for work again.</summary>
     public async Task<TimeSpan?> AdvanceAsync(CancellationToken cancellationToken)
@@ -32,15 +35,11 @@ internal sealed class KeySurvey(ReplicationContext context, string bucket, Repli
         }
 
         var route = await context.GetRouteAsync(bucket, queue, cancellationToken);
-        if (
-            (
-                gate.Capabilities is { KeepsIdentity: false }
-                    ? ReplicationDestination.PlainOrigin
-                    : gate.Capabilities?.Origin
-            )
-                is { } origin
-            && origin != route.Rules.Origin
-        )
+        var probe = gate.Capabilities;
+
+        // A verification also records the origin, and an earlier probe must not undo that.
+        var isNews = route.Rules.Origin is null || !ReferenceEquals(probe, _knownProbe);
+        if (isNews && probe?.OriginToRecord is { } origin && origin != route.Rules.Origin)
         {
             await context.Metadata.ExecuteAsync(
                 new SetDestinationOrigin(bucket, queue, origin) { Time = context.Time.GetUtcNow() },
@@ -48,6 +47,8 @@ internal sealed class KeySurvey(ReplicationContext context, string bucket, Repli
             );
             return null;
         }
+
+        _knownProbe = probe;
 
         if (progress.Survey is { IsDone: true })
         {

@@ -63,6 +63,7 @@ internal sealed class ReplicationVerifier(
     SourceVersions sources,
     RuleAuthors authors,
     ReadOnlyMode readOnly,
+    ReplicationChanges changes,
     TimeProvider time
 )
 {
@@ -109,7 +110,7 @@ internal sealed class ReplicationVerifier(
 
             var result = await comparing;
             if (
-                progress is { NeedsVerification: true }
+                (progress is { NeedsVerification: true } || run.HasFoundReplacement)
                 && result.Outcome == DeliveryOutcome.Done
                 && options.Prefix.Length == 0
                 && !readOnly.IsEnabled
@@ -154,6 +155,35 @@ internal sealed class ReplicationVerifier(
             Time = time.GetUtcNow(),
         };
         await metadata.ExecuteAsync(update, cancellationToken);
+    }
+
+    /// <summary>
+    /// Returns true if another store answers at the destination, and records that. Otherwise the worker would notice it later, and ask for
+    /// the verification that has just been done.
+    /// </summary>
+    private async Task<bool> DetectReplacementAsync(
+        BucketRecord bucket,
+        ReplicationDestination destination,
+        DestinationCheck check,
+        CancellationToken cancellationToken
+    )
+    {
+        // Only the worker records the first origin, because it waits until every server supports that.
+        if (
+            readOnly.IsEnabled
+            || destination.Origin is null
+            || check.OriginToRecord is not { } origin
+            || origin == destination.Origin
+        )
+        {
+            return false;
+        }
+
+        var queue = new ReplicationQueue(bucket.BucketId, destination.Id);
+        var command = new SetDestinationOrigin(bucket.Name, queue, origin) { Time = time.GetUtcNow() };
+        await metadata.ExecuteAsync(command, cancellationToken);
+        changes.Notify();
+        return true;
     }
 
     private async Task<ComparisonScope> OpenAsync(
@@ -237,6 +267,8 @@ internal sealed class ReplicationVerifier(
         /// <summary>True if the only differences are versions that the status reports as left out, and history that nothing can repair.</summary>
         public bool IsConfirmed { get; private set; } = true;
 
+        public bool HasFoundReplacement { get; private set; }
+
         public VerifyLine Totals { get; private set; } =
             new(VerifyLine.Progress, destination.Arn)
             {
@@ -254,8 +286,24 @@ internal sealed class ReplicationVerifier(
             foreach (var prefix in ListPrefixes())
             {
                 delivery.ExpectProgress();
+                var scope = await owner.OpenAsync(
+                    bucket,
+                    author,
+                    destination,
+                    options with
+                    {
+                        Prefix = prefix,
+                    },
+                    delivery
+                );
+                HasFoundReplacement |= await owner.DetectReplacementAsync(
+                    bucket,
+                    destination,
+                    scope.Features,
+                    delivery.Token
+                );
                 var comparison = new ReplicaComparison(
-                    await owner.OpenAsync(bucket, author, destination, options with { Prefix = prefix }, delivery),
+                    scope,
                     difference => AddAsync(difference, delivery.Token),
                     async (key, counts) =>
                     {

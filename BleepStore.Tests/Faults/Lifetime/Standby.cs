@@ -269,12 +269,6 @@ internal sealed class Standby(World world, Site site) : IAsyncDisposable
                 "no key differs at a destination that is up to date",
                 status.ToJsonString()
             );
-            if (status["reason"] is not null)
-            {
-                // The store notices a replaced standby only when it next connects to it, which can be after a verification.
-                await StatusClaims.FollowAsync(world, "replication_unverified");
-            }
-
             if (
                 (string?)status["state"] != "active"
                 || (long)status["differing"]! != differing

@@ -43,18 +43,6 @@ internal static class StatusClaims
         await (world.Standby?.ComparePauseAsync() ?? Task.CompletedTask);
     }
 
-    /// <summary>Takes the action of each finding with this code, which may be a warning.</summary>
-    public static async Task FollowAsync(World world, string code)
-    {
-        foreach (
-            var finding in FindingsOf(await ReadAsync(world.Store, attempt: 5))
-                .Where(finding => (string?)finding["code"] == code)
-        )
-        {
-            await FollowAsync(world, finding);
-        }
-    }
-
     /// <summary>Ends every move and restore, as the guide says.</summary>
     public static async Task ClaimAsync(World world)
     {

@@ -149,6 +149,9 @@ internal sealed record DestinationCheck(DeliveryResult Result)
     /// <summary>The <see cref="ReplicationDestination.Origin"/> that a BleepStore destination reports.</summary>
     public string? Origin { get; init; }
 
+    /// <summary>The <see cref="ReplicationDestination.Origin"/> to record for any kind of destination, or null if it reports none.</summary>
+    public string? OriginToRecord => KeepsIdentity ? Origin : ReplicationDestination.PlainOrigin;
+
     /// <summary>False if the destination holds only the current objects.</summary>
     public bool KeepsHistory { get; init; } = true;
 
