@@ -90,6 +90,13 @@ internal static class BackupEvents
         await site.RunAsync("restore", settings.BackupTarget, "--snapshot", snapshot.Name);
         await File.WriteAllBytesAsync(damaged, content, Token);
         await site.StartAsync();
+
+        // A restored store without any declared identity assumes that its file is missing, and removes no key. The restore advises this step.
+        foreach (var user in settings.Users.Length == 0 ? snapshot.Users : [])
+        {
+            await site.RunAsync("user", "key", "disable", user.AccessKey);
+        }
+
         var model = snapshot.Model.Copy();
         if (keepsTier)
         {
@@ -140,7 +147,14 @@ internal static class BackupEvents
             .Except(before, StringComparer.Ordinal)
             .Single(added => added != world.Backup?.Name);
         var isPaused = world.Standby is { IsPaused: true };
-        return world.Backup = new Snapshot(name, world.Model.Copy(), world.Now, savedKey, isPaused);
+        return world.Backup = new Snapshot(
+            name,
+            world.Model.Copy(),
+            world.Now,
+            savedKey,
+            isPaused,
+            store.Settings.Users
+        );
     }
 
     private static async Task<bool> TryRestoreBucketAsync(World world, Snapshot snapshot, ModelBucket saved)

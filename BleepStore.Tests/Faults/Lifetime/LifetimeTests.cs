@@ -30,6 +30,7 @@ public sealed class LifetimeTests(ITestOutputHelper output)
     [InlineData(4)]
     [InlineData(130903911)]
     [InlineData(130903926)]
+    [InlineData(557453004)]
     [InlineData(1175371041)]
     [InlineData(1175371043)]
     [InlineData(1686592735)]

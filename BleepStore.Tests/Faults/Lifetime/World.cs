@@ -20,7 +20,15 @@ internal sealed record LifetimeOptions(string? Postgres, TimeSpan Patience)
 /// <summary>A backup, and the state that restoring it brings back.</summary>
 /// <param name="RootKey">The operator's saved copy of the root key, or null if the snapshot includes it.</param>
 /// <param name="IsPaused">True if the operator had paused replication.</param>
-internal sealed record Snapshot(string Name, S3Model Model, DateTimeOffset Time, byte[]? RootKey, bool IsPaused);
+/// <param name="Users">The users that the configuration declared.</param>
+internal sealed record Snapshot(
+    string Name,
+    S3Model Model,
+    DateTimeOffset Time,
+    byte[]? RootKey,
+    bool IsPaused,
+    ModelKey[] Users
+);
 
 /// <summary>The state of one run. The model outlives every <see cref="Site"/>.</summary>
 internal sealed class World : IAsyncDisposable
