@@ -201,40 +201,69 @@ internal sealed class BucketImport(
         var recopies = _ledger.HasLateVersions;
         await run.ForEachKeyAsync(
             PlanAsync(cancellationToken),
-            async plan =>
-            {
-                foreach (
-                    var version in plan.Versions.Where(version =>
-                        version.State == VersionState.Missing && _ledger.Covers(version.Source)
-                    )
-                )
-                {
-                    if (isConfirmed)
-                    {
-                        _progress.Report(
-                            ImportCount.KeptLocal,
-                            "deleted locally",
-                            Subject(version.Source),
-                            "It was imported earlier. Use --recopy-deleted to copy it again."
-                        );
-                    }
-                    else if (!recopies)
-                    {
-                        _isIncomplete = _hasUnconfirmedDeletions = true;
-                        _progress.NotCopied(
-                            Subject(version.Source),
-                            "It was probably deleted locally, but that cannot be confirmed. Use --recopy-deleted to copy it."
-                        );
-                    }
-                    else if (!await TryCopyAsync(version, cancellationToken))
-                    {
-                        _ledger.MarkFailed(version.Source);
-                    }
-                }
-            },
+            plan => RevisitAsync(plan, isConfirmed, recopies, cancellationToken),
             cancellationToken
         );
     }
+
+    private async Task RevisitAsync(KeyPlan plan, bool isConfirmed, bool recopies, CancellationToken cancellationToken)
+    {
+        // A dry run has not made the copies of its first pass.
+        var isComplete = plan.Versions.All(version =>
+            version.State == VersionState.Present
+            || IsSkipped(version)
+            || (version.State == VersionState.Missing && run.Options.IsDryRun)
+        );
+        foreach (var version in plan.Versions.Where(IsSkipped))
+        {
+            isComplete &= await TryCopySkippedAsync(version, isConfirmed, recopies, cancellationToken);
+        }
+
+        foreach (var stored in DefersDeletions(plan) ? plan.Unlisted : [])
+        {
+            await ApplyDeletionAsync(stored, isComplete, isDeferred: false, cancellationToken);
+        }
+    }
+
+    private async Task<bool> TryCopySkippedAsync(
+        VersionPlan version,
+        bool isConfirmed,
+        bool recopies,
+        CancellationToken cancellationToken
+    )
+    {
+        if (isConfirmed)
+        {
+            _progress.Report(
+                ImportCount.KeptLocal,
+                "deleted locally",
+                Subject(version.Source),
+                "It was imported earlier. Use --recopy-deleted to copy it again."
+            );
+            return false;
+        }
+
+        if (!recopies)
+        {
+            _isIncomplete = _hasUnconfirmedDeletions = true;
+            _progress.NotCopied(
+                Subject(version.Source),
+                "It was probably deleted locally, but that cannot be confirmed. Use --recopy-deleted to copy it."
+            );
+            return false;
+        }
+
+        var isCopied = await TryCopyAsync(version, cancellationToken);
+        if (!isCopied)
+        {
+            _ledger.MarkFailed(version.Source);
+        }
+
+        return isCopied;
+    }
+
+    /// <summary>Returns true if only the second pass can tell whether a key is complete, which <c>--delete</c> depends on.</summary>
+    private bool DefersDeletions(KeyPlan plan) => run.Options.Deletes && plan.Versions.Any(IsSkipped);
 
     private IAsyncEnumerable<KeyPlan> PlanAsync(CancellationToken cancellationToken) =>
         KeyJoin
@@ -261,9 +290,10 @@ internal sealed class BucketImport(
             isComplete &= isAccounted && !IsSkipped(version);
         }
 
+        var isDeferred = DefersDeletions(plan);
         foreach (var stored in plan.Unlisted)
         {
-            await ApplyDeletionAsync(stored, isComplete, cancellationToken);
+            await ApplyDeletionAsync(stored, isComplete, isDeferred, cancellationToken);
         }
     }
 
@@ -359,13 +389,25 @@ internal sealed class BucketImport(
     /// Whether the target has every version that the source lists for this object key. If false, the copy is kept, because it may be the
     /// target's only data for the key.
     /// </param>
-    private async Task ApplyDeletionAsync(StoredVersion stored, bool isComplete, CancellationToken cancellationToken)
+    /// <param name="isDeferred">True to only count the deletion for the comparison with the checkpoint.</param>
+    private async Task ApplyDeletionAsync(
+        StoredVersion stored,
+        bool isComplete,
+        bool isDeferred,
+        CancellationToken cancellationToken
+    )
     {
         var subject = ImportProgress.Subject(mapping.Source, stored.Key, stored.VersionId);
         try
         {
             if (!await source.IsAbsentAsync(stored.Key, stored.VersionId, stored.IsDeleteMarker, cancellationToken))
             {
+                return;
+            }
+
+            if (isDeferred)
+            {
+                _ledger.AddDeletedAtSource(stored, isKept: false);
                 return;
             }
 

@@ -33,6 +33,7 @@ public sealed class LifetimeTests(ITestOutputHelper output)
     [InlineData(557453004)]
     [InlineData(1175371041)]
     [InlineData(1175371043)]
+    [InlineData(1480970416)]
     [InlineData(1686592735)]
     public async Task Fixed_seeds_pass(int seed) =>
         await RunAsync([LifetimePlan.Draw(seed)], (await SharedServers.GetPostgresAsync()).ConnectionString);

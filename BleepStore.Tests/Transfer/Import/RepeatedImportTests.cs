@@ -148,6 +148,47 @@ public sealed class RepeatedImportTests(ImportFixture fixture) : IClassFixture<I
     }
 
     [Fact]
+    public async Task A_deletion_is_applied_in_the_run_that_copies_a_late_version_of_its_key()
+    {
+        await Source.PutBucketAsync("superseded", Token);
+        await MinioServer.SetVersioningAsync(Source, "superseded", VersionStatus.Enabled);
+        await PutAsync(Source, "superseded", "key", "deleted");
+        await fixture.RunAsync(0, "superseded");
+        var deleted = (await Source.ListVersionsAsync("superseded", Token)).Versions.Single();
+        await Source.DeleteObjectAsync("superseded", "key", deleted.VersionId, Token);
+        await PutAsync(Source, "superseded", "key", "late", put =>
+            put.Headers["x-bleepstore-original-time"] = "2020-01-01T00:00:00Z"
+        );
+
+        (await fixture.RunAsync(0, "superseded", "--delete", "--dry-run")).ShouldContain("It would be removed.");
+        (await fixture.RunAsync(0, "superseded", "--delete")).ShouldNotContain("It is kept");
+
+        await fixture.ShouldBeEqualAsync("superseded");
+
+        // The checkpoint counts only the late version, so it can confirm that version's local deletion.
+        var late = (await Target.ListVersionsAsync("superseded", Token)).Versions.Single();
+        await Target.DeleteObjectAsync("superseded", "key", late.VersionId, Token);
+        (await fixture.RunAsync(0, "superseded")).ShouldContain("deleted locally: superseded/key");
+    }
+
+    [Fact]
+    public async Task A_deletion_is_not_applied_to_a_key_whose_other_version_was_deleted_locally()
+    {
+        await Source.PutBucketAsync("remaining", Token);
+        await MinioServer.SetVersioningAsync(Source, "remaining", VersionStatus.Enabled);
+        await PutAsync(Source, "remaining", "key", "older");
+        await PutAsync(Source, "remaining", "key", "newer");
+        await fixture.RunAsync(0, "remaining");
+        var versions = (await Source.ListVersionsAsync("remaining", Token)).Versions;
+        await Target.DeleteObjectAsync("remaining", "key", versions[0].VersionId, Token);
+        await Source.DeleteObjectAsync("remaining", "key", versions[1].VersionId, Token);
+
+        (await fixture.RunAsync(0, "remaining", "--delete")).ShouldContain("It is kept until");
+
+        (await ReadAsync(Target, "remaining", "key")).ShouldBe("older");
+    }
+
+    [Fact]
     public async Task A_new_copy_does_not_discard_a_local_acl_change()
     {
         await Source.PutBucketAsync("private", Token);
