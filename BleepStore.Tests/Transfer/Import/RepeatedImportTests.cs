@@ -188,6 +188,39 @@ public sealed class RepeatedImportTests(ImportFixture fixture) : IClassFixture<I
         (await ReadAsync(Target, "remaining", "key")).ShouldBe("older");
     }
 
+    [Theory]
+    [InlineData("fails-in-first-pass", false)]
+    [InlineData("fails-in-second-pass", true)]
+    public async Task A_deletion_is_not_applied_if_another_version_of_a_late_key_cannot_be_copied(
+        string bucket,
+        bool isFailureLate
+    )
+    {
+        await Source.PutBucketAsync(bucket, Token);
+        await MinioServer.SetVersioningAsync(Source, bucket, VersionStatus.Enabled);
+        await PutAsync(Source, bucket, "key", "deleted", Backdate);
+        await fixture.RunAsync(0, bucket);
+        var deleted = (await Source.ListVersionsAsync(bucket, Token)).Versions.Single().VersionId;
+        await Source.DeleteObjectAsync(bucket, "key", deleted, Token);
+        await PutAsync(Source, bucket, "key", "late", Backdate);
+        await PutAsync(Source, bucket, "key", "unreadable", put =>
+        {
+            put.ServerSideEncryptionCustomerMethod = ServerSideEncryptionCustomerMethod.AES256;
+            put.ServerSideEncryptionCustomerProvidedKey = Convert.ToBase64String(new byte[32]);
+            if (isFailureLate)
+            {
+                Backdate(put);
+            }
+        });
+
+        await fixture.RunAsync(1, bucket, "--delete");
+
+        (await Target.ListVersionsAsync(bucket, Token)).Versions.Select(copy => copy.VersionId).ShouldContain(deleted);
+
+        static void Backdate(PutObjectRequest put) =>
+            put.Headers["x-bleepstore-original-time"] = "2020-01-01T00:00:00Z";
+    }
+
     [Fact]
     public async Task A_new_copy_does_not_discard_a_local_acl_change()
     {
