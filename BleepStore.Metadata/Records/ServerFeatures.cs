@@ -4,7 +4,10 @@ namespace BleepStore.Metadata.Records;
 internal static class ServerFeatures
 {
     /// <summary>The <see cref="ServerRecord.FeatureLevel"/> of this release.</summary>
-    public const int Current = 6;
+    public const int Current = 7;
+
+    /// <summary>The level that reads and enforces the shared formats and protections that release 0.9.0 would ignore or drop.</summary>
+    public const int SafeDefaults = 7;
 
     /// <summary>The level that reads and enforces the protective fields that release 0.8.0 would ignore or drop.</summary>
     public const int EnforcedRules = 6;
