@@ -75,7 +75,7 @@ internal sealed class CompressionRoutes(
     {
         var isEnabled = (await request.ReadJsonAsync<CompressionSetting>(cancellationToken)).Enabled;
         var bucket = await GetBucketAsync(request, cancellationToken);
-        if (isEnabled && await limits.FindObstacleAsync(cancellationToken) is { } obstacle)
+        if (isEnabled && limits.FindObstacle() is { } obstacle)
         {
             return AdminResponse.Conflict(obstacle);
         }
@@ -107,7 +107,7 @@ internal sealed class CompressionRoutes(
     private async ValueTask<AdminResponse> EstimateAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var bucket = await GetBucketAsync(request, cancellationToken);
-        return await limits.FindObstacleAsync(cancellationToken) is { } obstacle
+        return limits.FindObstacle() is { } obstacle
             ? AdminResponse.Conflict(obstacle)
             : AdminResponse.Ok(await estimator.EstimateAsync(bucket, cancellationToken));
     }

@@ -36,8 +36,6 @@ internal sealed class DeclarationRoutes(
 {
     public const int MaxBodyBytes = 24 << 20;
 
-    // The feature level of the first release that tells applied entries from configured ones.
-    private const int RequiredLevel = 2;
     private const int MaxSourceLength = 1024;
 
     public static readonly AdminRoute<ApplyRequest, DeclarationReport> ApplyDeclarations = new(
@@ -178,18 +176,6 @@ internal sealed class DeclarationRoutes(
         var pruning = ReadPruning(request, source);
         var hasValues = request.Flag("values");
         var sent = Parse(await request.ReadBytesAsync(cancellationToken));
-        if (
-            metadata.IsShared
-            && (await metadata.ListServersAsync(cancellationToken)).Servers.FirstOrDefault(each =>
-                each.FeatureLevel < RequiredLevel
-            )
-                is { } old
-        )
-        {
-            return AdminResponse.Conflict(
-                $"The server {old.Name} runs a release without 'config apply'. Upgrade every server of the store."
-            );
-        }
 
         var values = new Dictionary<string, SourcedValue>(StringComparer.OrdinalIgnoreCase);
         foreach (var setting in sent.Settings)

@@ -24,14 +24,6 @@ internal sealed class LeftOutExpiryRoutes(IMetadataStore metadata, TimeProvider 
             return missing;
         }
 
-        var old = await ServerFeatures.FindOldServerAsync(metadata, ServerFeatures.EnforcedRules, cancellationToken);
-        if (setting.Enabled && old is not null)
-        {
-            return AdminResponse.Conflict(
-                $"The server {old.Name} runs a release without this setting. Upgrade every server of the store."
-            );
-        }
-
         var command = new SetBucketConfiguration
         {
             Time = time.GetUtcNow(),

@@ -1,6 +1,7 @@
 using BleepStore.Admin.Observability.Metrics;
 using BleepStore.Common;
 using BleepStore.Configuration;
+using BleepStore.Metadata;
 using BleepStore.Provisioning.Restart;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Provisioning.Store;
@@ -30,7 +31,10 @@ internal static class RestartRegistration
             inputs,
             provider.GetRequiredService<ServerDeclarations>(),
             next => Listeners.CheckRestart(next, options.Server)
-        ));
+        )
+        {
+            ListPeers = () => provider.GetRequiredService<ReaderRegistry>().Elsewhere?.Servers ?? [],
+        });
         services.AddSingleton<RestartMonitor>();
 
         // Without the job, nothing would clear the result of a requested check.

@@ -1,6 +1,4 @@
 using BleepStore.Maintenance.Ownership;
-using BleepStore.Metadata;
-using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 using BleepStore.Storage.Gateways;
@@ -13,7 +11,6 @@ namespace BleepStore.Maintenance.Compression;
 
 /// <summary>Says why a store cannot compress or expand data, or cannot do so now.</summary>
 internal sealed class CompressionLimits(
-    IMetadataStore metadata,
     IObjectStorage storage,
     StorageOwnership ownership,
     FreeSpaceGuard freeSpace,
@@ -36,37 +33,16 @@ internal sealed class CompressionLimits(
     public static long MarginOf(long replacedBytes) => Math.Max(MinMarginBytes, replacedBytes);
 
     /// <summary>Returns why compression cannot be turned on, or null.</summary>
-    public async ValueTask<string?> FindObstacleAsync(CancellationToken cancellationToken)
-    {
-        if (storage.Primary() is GatewayObjectStorage gateway)
+    public string? FindObstacle() =>
+        storage.Primary() switch
         {
-            return gateway.Name == SqliteBlobProvider.BackendName ? SqliteReason : GatewayReason;
-        }
-
-        // A stopped node does not report its release. Once the store uses compression, it keeps older ones out.
-        var layout = pool?.Context.Layout;
-        var absent = layout is { Nodes.Length: > 1 }
-            ? layout.Nodes.FirstOrDefault(node => !layout.HasOnlineDisk(node))
-            : null;
-        if (absent is not null && await metadata.GetCompressionUsageAsync(cancellationToken) == default)
-        {
-            return $"Node {absent} has no online disk, and may be stopped on a release without compression. Start or remove it first.";
-        }
-
-        if (
-            await ServerFeatures.FindOldServerAsync(metadata, ServerFeatures.Compression, cancellationToken)
-            is not { } old
-        )
-        {
-            return null;
-        }
-
-        var name = old.Node is null ? $"The server {old.Name} (process {old.ProcessId})" : $"Node {old.Node}";
-        return $"{name} runs a release without compression. Upgrade every server of the store.";
-    }
+            GatewayObjectStorage { Name: SqliteBlobProvider.BackendName } => SqliteReason,
+            GatewayObjectStorage => GatewayReason,
+            _ => null,
+        };
 
     /// <summary>Returns why all work must wait, or null.</summary>
-    public async ValueTask<string?> FindPauseAsync(bool compresses, CancellationToken cancellationToken)
+    public string? FindPause(bool compresses)
     {
         if (
             pool?.Status is { } status
@@ -80,7 +56,7 @@ internal sealed class CompressionLimits(
         }
 
         // Outdated metadata must not decide which data is released.
-        return ownership.Mismatch ?? (compresses ? await FindObstacleAsync(cancellationToken) : null);
+        return ownership.Mismatch ?? (compresses ? FindObstacle() : null);
     }
 
     /// <summary>Returns whether the running copies may write this much.</summary>

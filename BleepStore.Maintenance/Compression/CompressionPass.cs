@@ -78,7 +78,7 @@ internal sealed class CompressionPass(
             while (work is not { IsCompleted: true })
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                var pause = await limits.FindPauseAsync(setting == BucketCompression.On, cancellationToken);
+                var pause = limits.FindPause(setting == BucketCompression.On);
                 var current = await metadata.FindBucketAsync(bucket.Name, cancellationToken);
                 var isInterrupted = pause is not null || BucketCompression.Of(current) != setting;
                 if (isInterrupted || !await onProgress(progress.Report))

@@ -11,7 +11,6 @@ namespace BleepStore.Maintenance.Pool;
 /// <summary>Stores the shard index in the metadata, as the rows of <see cref="PoolIndexRows"/>.</summary>
 internal sealed class MetadataIndexCatalog(IMetadataStore metadata, TimeProvider time) : IIndexCatalog
 {
-    private const int FeatureLevel = 3;
     private const int RowsPerQuery = 1000;
     private const int RowsPerCommand = 256;
 
@@ -42,20 +41,9 @@ internal sealed class MetadataIndexCatalog(IMetadataStore metadata, TimeProvider
         return new IndexCoverage(ranges);
     }
 
-    public async ValueTask<uint?> BeginAsync(CancellationToken cancellationToken)
-    {
-        var term = await FindTermAsync(cancellationToken);
-        if (term is null && !await HasOldServerAsync())
-        {
-            term = await metadata.ExecuteAsync(new BeginIndexTerm { Time = time.GetUtcNow() }, cancellationToken);
-        }
-
-        // An old server that starts after this check ends the term.
-        return term is null || await HasOldServerAsync() ? null : term;
-
-        async ValueTask<bool> HasOldServerAsync() =>
-            await ServerFeatures.FindOldServerAsync(metadata, FeatureLevel, cancellationToken) is not null;
-    }
+    public async ValueTask<uint> BeginAsync(CancellationToken cancellationToken) =>
+        await FindTermAsync(cancellationToken)
+        ?? await metadata.ExecuteAsync(new BeginIndexTerm { Time = time.GetUtcNow() }, cancellationToken);
 
     public async ValueTask DiscardAsync(CancellationToken cancellationToken)
     {

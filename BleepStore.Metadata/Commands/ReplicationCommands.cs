@@ -221,7 +221,7 @@ internal sealed record QueueVersions : MetadataCommand<int>
         var copy = queued.Replication!.Find(DestinationId)! with
         {
             IsAddOnly = isAddOnly,
-            Changes = isRepair ? null : transaction.Track(unsent),
+            Changes = isRepair ? null : unsent,
         };
         return ReplicationState.With(queued, copy);
     }

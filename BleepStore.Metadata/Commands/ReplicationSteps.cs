@@ -45,7 +45,7 @@ internal static class ReplicationSteps
             version = transaction.Queue(queue, version, time, before: null, mayExist);
 
             // As in a backfill, a replica that the destination still has keeps its tags, ACL and lock.
-            var changes = transaction.Track(UnsentChanges.OfNew(version, mayExist && !wasSentOn, time));
+            var changes = UnsentChanges.OfNew(version, mayExist && !wasSentOn, time);
             var copy = version.Replication!.Find(destination.Id)!;
             version = ReplicationState.With(version, copy with { IsAddOnly = wasSentOn, Changes = changes });
         }
@@ -87,7 +87,7 @@ internal static class ReplicationSteps
                     && destination.Origin == ReplicationDestination.PlainOrigin
                     && (copy.IsAddOnly || !IsUnfinished(copy));
                 var isRelayed = origin is not null && destination.Origin is null or ReplicationDestination.PlainOrigin;
-                var queued = transaction.Accumulate(copy, isSender ? VersionAttributes.None : changes, isRelayed);
+                var queued = copy.Accumulate(isSender ? VersionAttributes.None : changes, isRelayed);
                 queued = queued with { IsAddOnly = mayReturn };
                 version = transaction.QueueOrDefer(bucket, destination, version, queued, time);
             }
@@ -231,7 +231,7 @@ internal static class ReplicationSteps
                 bucket,
                 destination,
                 latest,
-                transaction.Accumulate(copy, VersionAttributes.None) with
+                copy.Accumulate(VersionAttributes.None) with
                 {
                     Withdrawn = other?.Withdrawn ?? withdrawn.VersionId,
                 },

@@ -191,7 +191,7 @@ internal sealed record SettleReplicationTask(ReplicationQueue Queue, Replication
             {
                 DueAt = dueAt,
                 Copy = Copy ?? Task.Copy,
-                Changes = transaction.Track(FindChangesToRecheck()),
+                Changes = FindChangesToRecheck(),
                 IsDeleteMarker = Task.IsDeleteMarker,
                 StaysDeleted = Task.StaysDeleted,
                 FollowsDeletion = Task.Kind == ReplicationTaskKind.Delete || Task.FollowsDeletion,

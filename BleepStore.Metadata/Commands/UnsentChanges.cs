@@ -4,24 +4,15 @@ namespace BleepStore.Metadata.Commands;
 
 /// <summary>Tracks which attributes of a version each replication destination has yet to receive, so that no other attribute is sent.</summary>
 /// <remarks>
-/// A state without a list asks for all attributes, so an earlier release can safely drop the list. If a version changes during a delivery,
+/// A state without a list asks for all attributes. If a version changes during a delivery,
 /// the attributes that arrived with their present values leave the list. A change returns to the site that sent it only if the same
 /// attribute is unsent here.
 /// </remarks>
 internal static class UnsentChanges
 {
-    /// <summary>Returns a list of changes as it may be stored: null while the store has a server that would send the whole state anyway.</summary>
-    public static VersionAttributes? Track(this IMetadataTransaction transaction, VersionAttributes? changes) =>
-        transaction.FeatureLevel >= ServerFeatures.EnforcedRules ? changes : null;
-
     /// <summary>Adds changes to those that are unsent.</summary>
     /// <param name="isRelayed">True if the changes count as <see cref="ReplicaCopy.Relayed"/>, unless they crossed a client's.</param>
-    public static ReplicaCopy Accumulate(
-        this IMetadataTransaction transaction,
-        ReplicaCopy copy,
-        VersionAttributes changes,
-        bool isRelayed = false
-    )
+    public static ReplicaCopy Accumulate(this ReplicaCopy copy, VersionAttributes changes, bool isRelayed = false)
     {
         // The changes of a version that was left out are not tracked.
         var unsent = copy switch
@@ -30,7 +21,7 @@ internal static class UnsentChanges
             { Status: ReplicationStatus.Completed, IsStale: false } => VersionAttributes.None,
             _ => copy.Changes,
         };
-        var tracked = transaction.Track(unsent | changes);
+        var tracked = unsent | changes;
         var local = (unsent & ~copy.Relayed) | (isRelayed ? VersionAttributes.None : changes);
         return copy with { Changes = tracked, Relayed = (tracked & ~local) ?? VersionAttributes.None };
     }
@@ -61,7 +52,7 @@ internal static class UnsentChanges
         DateTimeOffset time
     )
     {
-        var unsent = transaction.Accumulate(copy, VersionAttributes.None).Changes;
+        var unsent = copy.Accumulate(VersionAttributes.None).Changes;
         var released = AttributeChanges.Releasing(unsent, deleted.Lock);
         if (released == VersionAttributes.None)
         {

@@ -23,6 +23,8 @@ internal sealed class RestartRehearsal(
     ConcurrentDictionary<string, string?> diskRisks
 )
 {
+    private const string OldServerAction = "Stop or upgrade that server, and confirm with 'bleepstore restart check'.";
+
     /// <summary>The same period as for certificates.</summary>
     private static readonly TimeSpan WarningPeriod = TimeSpan.FromDays(14);
 
@@ -139,6 +141,8 @@ internal sealed class RestartRehearsal(
         }
 
         Metadata = database.Metadata;
+        CheckOldServers(options);
+
         _step = RestartStep.Storage;
         var storage = new StorageRehearsal(server, options, environment, Metadata, _findings);
         if (!spared.IncludesPrimary && !await storage.CheckPrimaryAsync(cancellationToken))
@@ -170,6 +174,19 @@ internal sealed class RestartRehearsal(
             _hasPassed = true;
             files.CheckOptional();
             await new ServiceRehearsal(server, options, _findings).RunAsync(_pending, cancellationToken);
+        }
+    }
+
+    // An old server that registered before this one was found stopped at startup. A later one has escaped that check.
+    private void CheckOldServers(BleepStoreOptions options)
+    {
+        var old = server
+            .ListPeers()
+            .FirstOrDefault(peer => OldServerCheck.IsOld(peer) && peer.Boot > server.Store.Boot.Boot);
+        if (old is not null && !options.Server.IsReadOnly)
+        {
+            var failure = _step.Fail(OldServerCheck.Describe(old), starts: false);
+            _findings.Failures.Add(failure with { Action = OldServerAction });
         }
     }
 

@@ -1,4 +1,5 @@
 using BleepStore.Configuration;
+using BleepStore.Metadata.Records;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Provisioning.Store;
 using BleepStore.Provisioning.Store.Declarations;
@@ -17,6 +18,9 @@ internal sealed record RestartSubject(
     Action<BleepStoreOptions> CheckListeners
 )
 {
+    /// <summary>Returns the other servers of the store, as of this server's last heartbeat.</summary>
+    public Func<IEnumerable<ServerRecord>> ListPeers { get; init; } = static () => [];
+
     /// <summary>The Vault secret IDs with which a check must not log in again.</summary>
     public HashSet<string> LimitedSecrets { get; } = new(StringComparer.Ordinal);
 

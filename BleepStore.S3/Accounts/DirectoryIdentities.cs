@@ -87,7 +87,7 @@ internal sealed class DirectoryIdentities(
 
     /// <summary>Builds the record of a new entry. It gives no access until <see cref="UpdateAsync"/> has run.</summary>
     /// <param name="reserved">Further names to avoid.</param>
-    /// <exception cref="LdapException">The record cannot be stored yet.</exception>
+    /// <exception cref="LdapException">Every IAM name for the entry is taken.</exception>
     public async Task<IdentityRecord> NewRecordAsync(
         IdentityKind kind,
         DirectoryEntry entry,
@@ -95,11 +95,6 @@ internal sealed class DirectoryIdentities(
         CancellationToken cancellationToken
     )
     {
-        if (await ServerFeatures.FindExternalUserProblemAsync(metadata, cancellationToken) is { } problem)
-        {
-            throw new LdapException(problem);
-        }
-
         foreach (var name in NamesOf(entry).Where(name => name != Account && reserved?.Contains(name) != true))
         {
             // If another request has just stored the entry, return its name, so that the entry cannot get two records.

@@ -29,14 +29,9 @@ internal sealed class RemoteTargets(IMetadataStore metadata, StoreKeys storeKeys
         CancellationToken cancellationToken
     )
     {
-        if (
-            (
-                target.FindProblem()
-                ?? (secretKey.Length is 0 or > 1024 ? "The secret key must have 1 to 1,024 characters." : null)
-                ?? await ServerFeatures.FindReplicationProblemAsync(metadata, cancellationToken)
-            ) is
-            { } problem
-        )
+        var problem = target.FindProblem()
+            ?? (secretKey.Length is 0 or > 1024 ? "The secret key must have 1 to 1,024 characters." : null);
+        if (problem is not null)
         {
             return problem;
         }

@@ -93,11 +93,6 @@ internal sealed class SelfServiceKeys(
         CancellationToken cancellationToken
     )
     {
-        if (await ServerFeatures.FindExternalUserProblemAsync(metadata, cancellationToken) is { } problem)
-        {
-            return (null, problem);
-        }
-
         if (caller.Session!.Identity is { } identity && await FindOwnerAsync(caller, cancellationToken) is null)
         {
             var user = IdentityEditor.NewRecord(caller.AccountId, IdentityKind.User, OwnerNameOf(caller));

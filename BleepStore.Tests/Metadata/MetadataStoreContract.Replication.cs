@@ -403,27 +403,6 @@ public abstract partial class MetadataStoreContract<TEngine>
         (await DifferencesAsync(queue)).ShouldBeEmpty();
     }
 
-    [Fact]
-    public async Task Changes_are_listed_only_once_every_server_would_send_the_list()
-    {
-        var queue = await ReplicateAsync();
-        foreach (var level in new[] { ServerFeatures.EnforcedRules - 1, ServerFeatures.EnforcedRules })
-        {
-            var server = new ServerRecord
-            {
-                Boot = 1,
-                Beat = 1,
-                FeatureLevel = level,
-            };
-            await ExecuteAsync(new ExchangeHeartbeat { Time = Now(), Server = server });
-
-            await ExecuteAsync(Put("a/key"));
-
-            var isListed = level == ServerFeatures.EnforcedRules || !Store.IsShared;
-            (await FindAsync("a/key"))!.Replication!.Find(queue.DestinationId)!.Changes.HasValue.ShouldBe(isListed);
-        }
-    }
-
     private async Task<List<string>> DifferencesAsync(ReplicationQueue queue) =>
         [
             .. (await Store.ListPropertiesAsync(queue.Differences, after: null, limit: 100, Cancellation)).Select(row =>

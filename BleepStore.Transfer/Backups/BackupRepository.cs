@@ -27,9 +27,6 @@ internal sealed class BackupRepository(IBackupTarget target)
 
     public SnapshotMarks Marks => new(this);
 
-    /// <summary>Whether new snapshots get <see cref="SnapshotManifest.CurrentFormat"/>. <see cref="ClaimAsync"/> decides that.</summary>
-    public bool IsMirrored { get; private set; }
-
     /// <summary>Lists the backup files in a folder, skipping all other files.</summary>
     public IAsyncEnumerable<BackupFile> ListAsync(string folder, CancellationToken cancellationToken) =>
         target.ListAsync(folder, cancellationToken).Where(file => BackupLayout.IsBackupFile(file.Name));
@@ -38,9 +35,8 @@ internal sealed class BackupRepository(IBackupTarget target)
     /// Checks that the backup target belongs to the given store, whose ID must match the target's identity file. An unused target is
     /// assigned to the store. If the identity file is lost or corrupt, it is rebuilt from the snapshot manifests.
     /// </summary>
-    /// <param name="mayUpgrade">False while a server of an earlier release may need to write to the target.</param>
     /// <exception cref="BackupTargetException">The target belongs to another store or program.</exception>
-    public async Task ClaimAsync(string storeId, bool mayUpgrade, CancellationToken cancellationToken)
+    public async Task ClaimAsync(string storeId, CancellationToken cancellationToken)
     {
         var bytes = await ReadAllAsync(BackupLayout.IdentityFile, cancellationToken);
         var identity = bytes is null ? null : TryParse(bytes, BackupJson.Default.BackupIdentity);
@@ -62,8 +58,7 @@ internal sealed class BackupRepository(IBackupTarget target)
             );
         }
 
-        IsMirrored = mayUpgrade || latest is { IsMirrored: true };
-        var current = BackupIdentity.Of(storeId, IsMirrored);
+        var current = BackupIdentity.Of(storeId);
         if (identity != current)
         {
             var json = JsonSerializer.SerializeToUtf8Bytes(current, BackupJson.Default.BackupIdentity);

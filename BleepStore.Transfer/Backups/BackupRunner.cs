@@ -3,7 +3,6 @@ using BleepStore.Common;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
-using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Shared;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Content.Writing;
@@ -248,8 +247,7 @@ internal sealed class BackupRunner(
     /// <summary>Claims a locked target, and cleans up after interrupted runs.</summary>
     private async Task PrepareAsync(BackupRepository repository, CancellationToken cancellationToken)
     {
-        var old = await ServerFeatures.FindOldServerAsync(metadata, ServerFeatures.MirroredBackups, cancellationToken);
-        await repository.ClaimAsync(metadata.StoreId, mayUpgrade: old is null, cancellationToken);
+        await repository.ClaimAsync(metadata.StoreId, cancellationToken);
         await repository.Target.RemoveUnfinishedAsync(
             file => BackupLayout.IsBackupFile(file) && !file.StartsWith(BackupLayout.Locks, StringComparison.Ordinal),
             cancellationToken

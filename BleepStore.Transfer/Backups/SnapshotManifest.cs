@@ -128,10 +128,7 @@ internal sealed record BackupIdentity(int Format, string StoreId)
     [JsonIgnore]
     public string Owner => StoreId.Replace(NewerFormatSuffix, "", StringComparison.Ordinal);
 
-    public static BackupIdentity Of(string storeId, bool isMirrored) =>
-        isMirrored
-            ? new(SnapshotManifest.CurrentFormat, storeId + NewerFormatSuffix)
-            : new(SnapshotManifest.PlainFormat, storeId);
+    public static BackupIdentity Of(string storeId) => new(SnapshotManifest.CurrentFormat, storeId + NewerFormatSuffix);
 }
 
 /// <summary>

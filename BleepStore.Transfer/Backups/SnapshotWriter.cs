@@ -46,9 +46,8 @@ internal sealed class SnapshotWriter(PackCatalog catalog, string run, ParentSnap
 
     public long MissingBytes { get; private set; }
 
-    /// <summary>The current format or, during a rolling upgrade, the oldest that can hold the rows.</summary>
-    public int Format { get; private set; } =
-        catalog.Repository.IsMirrored ? SnapshotManifest.CurrentFormat : SnapshotManifest.PlainFormat;
+    /// <summary>The current format, or the compressed one if a row needs it.</summary>
+    public int Format { get; private set; } = SnapshotManifest.CurrentFormat;
 
     /// <summary>The pack entries that the rows use. <see cref="BlobCopier"/> adds those that it writes.</summary>
     public PackUsage Usage { get; } = new(catalog);
@@ -135,9 +134,8 @@ internal sealed class SnapshotWriter(PackCatalog catalog, string run, ParentSnap
             );
         }
 
-        foreach (var segment in row.Segments.Where(segment => segment.OriginId is not null || segment.Tier is not null))
+        foreach (var segment in row.Segments)
         {
-            Format = Math.Max(Format, SnapshotManifest.TieredFormat);
             if (segment.Tier is { } tier)
             {
                 TierBytes ??= [];
@@ -190,9 +188,9 @@ internal sealed class SnapshotWriter(PackCatalog catalog, string run, ParentSnap
             hash,
             (new MetadataChunk($"{BackupLayout.Metadata}/{run}/{_chunks.Count:x8}", hash, _rows.Length), false)
         );
-        if (!isIntact || chunk.IsMirrored != catalog.Repository.IsMirrored)
+        if (!isIntact || !chunk.IsMirrored)
         {
-            chunk = chunk with { IsMirrored = catalog.Repository.IsMirrored };
+            chunk = chunk with { IsMirrored = true };
             _writes.Enqueue(WriteChunkAsync(chunk, _rows.Written.ToArray(), cancellationToken));
         }
 

@@ -14,19 +14,12 @@ internal sealed class KeySurvey(ReplicationContext context, string bucket, Repli
 {
     private const int PageSize = 500;
 
-    private static readonly TimeSpan UpgradeDelay = TimeSpan.FromSeconds(5);
-
     private DestinationCheck? _knownProbe;
 
     /// <summary>Examines one page. Returns null if more work is waiting, or else the time after which to look for work again.</summary>
     public async Task<TimeSpan?> AdvanceAsync(CancellationToken cancellationToken)
     {
         await gate.WaitAsync(cancellationToken);
-        if (!await ServerFeatures.RecordsDifferencesAsync(context.Metadata, cancellationToken))
-        {
-            return UpgradeDelay;
-        }
-
         if (
             ReplicationProgress.Parse(await context.Metadata.FindPropertyAsync(queue.Progress, cancellationToken))
             is not { IsRemoved: false } progress

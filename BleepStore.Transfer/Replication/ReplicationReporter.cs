@@ -49,8 +49,6 @@ internal sealed class ReplicationReporter(
 
     private const string Verifying = "The destination is being verified, because this store was restored or moved.";
 
-    private const string Upgrading =
-        "The keys that differ are counted once every server of the store has been upgraded.";
     private const string FastClock =
         "A change in the backlog was made while the clock was ahead, so its time is unknown.";
 
@@ -72,8 +70,7 @@ internal sealed class ReplicationReporter(
     {
         var blindSpot = readOnly.IsEnabled
             ? "A read-only server may see outdated metadata. Ask a writable server for the recovery point."
-            : await ServerFeatures.FindReplicationProblemAsync(metadata, cancellationToken);
-        var isUpgraded = await ServerFeatures.RecordsDifferencesAsync(metadata, cancellationToken);
+            : null;
         var statuses = new List<DestinationStatus>();
         foreach (var destination in ReplicationPlan.Of(bucket)?.Destinations ?? [])
         {
@@ -98,18 +95,10 @@ internal sealed class ReplicationReporter(
 
             // A task becomes a difference in one commit, so reading them in this order cannot miss both.
             var differing = await differences.CountAsync(queue, destination, progress, timeout, cancellationToken);
-            status = Add(status, differing, isUpgraded ? progress?.Survey : null);
-            if (
-                status.State == "active"
-                && (
-                    await owners.IsSharedAsync(destination.Arn, cancellationToken) ? Shared
-                    : isUpgraded ? null
-                    : Upgrading
-                )
-                    is { } warning
-            )
+            status = Add(status, differing, progress?.Survey);
+            if (status.State == "active" && await owners.IsSharedAsync(destination.Arn, cancellationToken))
             {
-                status = status with { Reason = $"{status.Reason} {warning}".TrimStart() };
+                status = status with { Reason = $"{status.Reason} {Shared}".TrimStart() };
             }
 
             if (

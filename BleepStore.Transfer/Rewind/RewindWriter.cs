@@ -276,8 +276,7 @@ internal sealed class RewindWriter(
         var isPart = copy.Source.UploadId is not null;
         WrittenContent written;
         var slices = segments.Select(SegmentSlice.Whole).ToList();
-        var canLink =
-            copy.Key is null && await linker.CanLinkAsync(slices, copy.Source.StorageClass, cancellationToken);
+        var canLink = copy.Key is null && linker.CanLink(slices, copy.Source.StorageClass);
         if (canLink && await linker.TryLinkAsync(bucket, key, slices, cancellationToken) is { } linked)
         {
             written = linked;

@@ -42,8 +42,8 @@ internal sealed class BucketPlanner(
                 entry.Skipped.Select(setting => new SkippedSetting(entry.Name, setting.Key, setting.Value))
             );
             CheckEventTargets(entry);
-            var declared = await CheckTransitionsAsync(entry, cancellationToken);
-            declared = await CheckCompressionAsync(declared, cancellationToken);
+            CheckTransitions(entry);
+            var declared = CheckCompression(entry);
             if (bucket is null)
             {
                 planned[declared.Name] = await PlanCreationAsync(declared, cancellationToken);
@@ -241,11 +241,8 @@ internal sealed class BucketPlanner(
         }
     }
 
-    /// <summary>Returns the bucket without its compression if the storage backend or another server does not support it.</summary>
-    private async Task<DeclaredBucket> CheckCompressionAsync(
-        DeclaredBucket declared,
-        CancellationToken cancellationToken
-    )
+    /// <summary>Returns the bucket without its compression if the storage backend does not support it.</summary>
+    private DeclaredBucket CheckCompression(DeclaredBucket declared)
     {
         const string name = BucketCompression.Configuration;
         var settings = declared.Settings;
@@ -260,37 +257,24 @@ internal sealed class BucketPlanner(
             return declared;
         }
 
-        // Release 0.8.0 accepted this declaration, so it must not stop the server.
-        if (scope.Options.Storage.Backend == StorageBackend.Sqlite)
-        {
-            return Skip("the sqlite storage backend does not support compression");
-        }
-
-        var old = await ServerFeatures.FindOldServerAsync(
-            scope.Metadata,
-            ServerFeatures.Compression,
-            cancellationToken
-        );
-        return old is null ? declared : Skip("another server runs a release without compression");
-
-        DeclaredBucket Skip(string reason)
-        {
-            plan.Skipped.Add(new SkippedSetting(declared.Name, name, reason));
-            return declared with { Settings = settings with { Configurations = settings.Configurations.Remove(name) } };
-        }
-    }
-
-    /// <summary>Returns the bucket without its lifecycle rules if another server could not read their transitions.</summary>
-    private async Task<DeclaredBucket> CheckTransitionsAsync(
-        DeclaredBucket declared,
-        CancellationToken cancellationToken
-    )
-    {
-        var document = LifecycleConfiguration.Document;
-        var settings = declared.Settings;
-        if (settings.Configurations.GetValueOrDefault(document.Name) is not { } text)
+        if (scope.Options.Storage.Backend != StorageBackend.Sqlite)
         {
             return declared;
+        }
+
+        // Release 0.8.0 accepted this declaration, so it must not stop the server.
+        plan.Skipped.Add(
+            new SkippedSetting(declared.Name, name, "the sqlite storage backend does not support compression")
+        );
+        return declared with { Settings = settings with { Configurations = settings.Configurations.Remove(name) } };
+    }
+
+    private void CheckTransitions(DeclaredBucket declared)
+    {
+        var document = LifecycleConfiguration.Document;
+        if (declared.Settings.Configurations.GetValueOrDefault(document.Name) is not { } text)
+        {
+            return;
         }
 
         var rules = document.Read(text);
@@ -301,22 +285,6 @@ internal sealed class BucketPlanner(
         {
             plan.Errors.Add($"{scope.Describe(declared.Entry + ".lifecycle")}: {unserved}");
         }
-        else if (await TransitionTargets.FindUpgradeProblemAsync(scope.Metadata, rules, cancellationToken) is not null)
-        {
-            plan.Skipped.Add(
-                new SkippedSetting(
-                    declared.Name,
-                    document.Name,
-                    "another server runs a release without lifecycle transitions"
-                )
-            );
-            return declared with
-            {
-                Settings = settings with { Configurations = settings.Configurations.Remove(document.Name) },
-            };
-        }
-
-        return declared;
     }
 
     /// <summary>
@@ -362,15 +330,14 @@ internal sealed class BucketPlanner(
             subject,
             cancellationToken
         );
-        var obstacle =
-            bound == stored ? null : await FindObstacleAsync(text, settings.ApplyTo(bucket), cancellationToken);
+        var obstacle = bound == stored ? null : FindObstacle(text, settings.ApplyTo(bucket));
         if (obstacle is not null)
         {
             Skip(bucket, declared.PublicRead == true ? "public_read" : "policy", obstacle);
 
             // A bucket without a policy must not miss the Deny statements too.
             var rest = stored is null ? CopiedPolicies.WithoutPublic(bound) : null;
-            if (rest is not null && await FindObstacleAsync(rest, settings.ApplyTo(bucket), cancellationToken) is null)
+            if (rest is not null && FindObstacle(rest, settings.ApplyTo(bucket)) is null)
             {
                 return WithPolicy(settings, rest);
             }
@@ -385,16 +352,14 @@ internal sealed class BucketPlanner(
     }
 
     // Returns the reason that a declared policy cannot be stored, or null.
-    private async Task<string?> FindObstacleAsync(string text, BucketRecord bucket, CancellationToken cancellationToken)
+    private string? FindObstacle(string text, BucketRecord bucket)
     {
         var policy = PolicyDocument.ParseStored(scope.Expand(text), PolicyKind.Bucket);
         var block = PublicAccessBlock.ForBucket(bucket);
 
         // Release 0.8.0 applied every policy that AWS does not call public. That stays safe if the block also disables public grants.
         var isPublic = block.RestrictPublicBuckets ? PublicPolicy.IsPublicOnAws(policy) : PublicPolicy.IsPublic(policy);
-        return block.BlockPublicPolicy && isPublic
-            ? "the bucket's public access block forbids public policies"
-            : await ConditionKeys.FindUpgradeProblemAsync(policy, scope.Metadata, cancellationToken);
+        return block.BlockPublicPolicy && isPublic ? "the bucket's public access block forbids public policies" : null;
     }
 
     private void Skip(BucketRecord bucket, string setting, string reason) =>

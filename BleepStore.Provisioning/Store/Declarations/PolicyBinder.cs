@@ -110,9 +110,7 @@ internal sealed class PolicyBinder(
         var key = IdentityKey.Of(account, IdentityKind.Role, name);
         var role = planned.GetValueOrDefault(key)
             ?? (includesUndeclared ? await FindUndeclaredAsync(key, cancellationToken) : null);
-        return role?.Name == name && await PrincipalBinding.CanBindSessionsAsync(scope.Metadata, cancellationToken)
-            ? $"{role.Id}:{session}"
-            : null;
+        return role?.Name == name ? $"{role.Id}:{session}" : null;
     }
 
     private string? FindAccount(string idOrNumber) =>

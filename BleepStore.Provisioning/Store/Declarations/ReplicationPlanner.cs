@@ -34,17 +34,6 @@ internal sealed class ReplicationPlanner(DeclarationScope scope, DeclarationPlan
     {
         var targets = scope.Options.Declaration.Targets;
         var sources = buckets.Values.Where(bucket => bucket.Declared.Replication is not null).ToList();
-        var declaresReplication = !targets.IsEmpty || sources.Count > 0;
-        if (
-            declaresReplication
-            && await ServerFeatures.FindReplicationProblemAsync(scope.Metadata, cancellationToken) is { } outdated
-        )
-        {
-            plan.Errors.Add(
-                $"{scope.Describe(targets.IsEmpty ? sources[0].Declared.Entry + ".replication" : targets[0].Entry)}: {outdated}"
-            );
-        }
-
         foreach (var target in targets)
         {
             await (

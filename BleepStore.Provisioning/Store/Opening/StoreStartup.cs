@@ -213,6 +213,8 @@ internal sealed class StoreStartup(
             _log.Report,
             _log.ReportLowCapacity
         );
+        var oldServers = new OldServerCheck(_metadata, TimeProvider.System);
+        await oldServers.RequireNoneAsync(options.Cluster?.Self.Id, _log.ReportProgress, cancellationToken);
         if (conversion is not null)
         {
             await conversion.CopyRowsAsync(_metadata, options, environment, cancellationToken);

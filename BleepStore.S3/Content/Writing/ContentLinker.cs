@@ -11,20 +11,10 @@ namespace BleepStore.S3.Content.Writing;
 /// </summary>
 internal sealed class ContentLinker(IMetadataStore metadata, ObjectReader reader, ContentWriter blobs)
 {
-    // An earlier release takes a link for a corrupt file.
-    private const int FeatureLevel = 3;
-
     /// <summary>Returns true if <see cref="TryLinkAsync"/> may be called, and is likely to link some of the slices.</summary>
     /// <param name="storageClass">The class of the copy. Data is linked only within primary storage.</param>
-    public async ValueTask<bool> CanLinkAsync(
-        IReadOnlyList<SegmentSlice> slices,
-        string storageClass,
-        CancellationToken cancellationToken
-    ) =>
-        blobs.IsPrimary(storageClass)
-        && slices.Count <= metadata.MaxSegments
-        && slices.Any(CanLink)
-        && await ServerFeatures.FindOldServerAsync(metadata, FeatureLevel, cancellationToken) is null;
+    public bool CanLink(IReadOnlyList<SegmentSlice> slices, string storageClass) =>
+        blobs.IsPrimary(storageClass) && slices.Count <= metadata.MaxSegments && slices.Any(CanLink);
 
     /// <summary>Returns the copy, or null if no blob could be linked. Then nothing is stored, and the caller writes the data as one blob.</summary>
     public async ValueTask<WrittenContent?> TryLinkAsync(

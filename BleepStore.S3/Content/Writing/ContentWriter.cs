@@ -51,7 +51,7 @@ internal sealed partial class ContentWriter(
         CancellationToken cancellationToken
     )
     {
-        var tier = await FindWritableTierAsync(storageClass, cancellationToken);
+        var tier = FindWritableTier(storageClass);
         return await WriteAsync(
             new BlobAddress(bucket, key, default, isPart) { Tier = tier },
             content,
@@ -75,7 +75,7 @@ internal sealed partial class ContentWriter(
     )
     {
         // A gateway must not name the blob after its key, because its bytes are not the object's.
-        var tier = await FindWritableTierAsync(storageClass, cancellationToken);
+        var tier = FindWritableTier(storageClass);
         var address = new BlobAddress(bucket, key, ids.Next(), IsPart: true)
         {
             Tier = tier,
@@ -99,10 +99,9 @@ internal sealed partial class ContentWriter(
             Compression = source.Compression,
         };
 
-    private async ValueTask<string?> FindWritableTierAsync(string storageClass, CancellationToken cancellationToken) =>
-        classes?.FindTier(storageClass) is { } tier && await classes.CanWriteAsync(tier, cancellationToken)
-            ? tier.Name
-            : null;
+    // While a rolling restart adds a tier, some server could not read a blob there.
+    private string? FindWritableTier(string storageClass) =>
+        classes?.FindTier(storageClass) is { IsMissingOnPeer: false } tier ? tier.Name : null;
 
     private async ValueTask<WrittenContent> WriteAsync(
         BlobAddress place,

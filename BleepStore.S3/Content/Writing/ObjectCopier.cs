@@ -40,7 +40,7 @@ internal sealed class ObjectCopier(ObjectReader reader, ContentWriter blobs, Con
         if (
             keys is { Source: null, Target: null }
             && slices.Sum(slice => slice.Length) == length
-            && await linker.CanLinkAsync(slices, storageClass, cancellationToken)
+            && linker.CanLink(slices, storageClass)
             && await TryLinkAsync(source, slices, bucket, key, algorithm, cancellationToken) is { } linked
         )
         {

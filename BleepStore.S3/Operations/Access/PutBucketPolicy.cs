@@ -1,5 +1,4 @@
 using System.Text;
-using BleepStore.Metadata;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Operations.Objects;
@@ -16,7 +15,6 @@ namespace BleepStore.S3.Operations.Access;
 internal sealed partial class PutBucketPolicy(
     BucketConfigurations configurations,
     PrincipalBinding binding,
-    IMetadataStore metadata,
     ILogger<PutBucketPolicy> logger
 ) : IS3Operation
 {
@@ -55,12 +53,6 @@ internal sealed partial class PutBucketPolicy(
             text = StrictUtf8.GetString(bytes);
             BucketPolicyRules.CheckSize(text);
             accepted = await AcceptAsync(request, text, cancellationToken);
-            if (
-                await ConditionKeys.FindUpgradeProblemAsync(accepted.Policy, metadata, cancellationToken) is { } problem
-            )
-            {
-                throw new PolicyException($"The policy was not saved, because {problem}.");
-            }
         }
         catch (PolicyException e)
         {
@@ -70,11 +62,6 @@ internal sealed partial class PutBucketPolicy(
         catch (DecoderFallbackException)
         {
             return S3Errors.MalformedPolicy.WithMessage("This policy contains invalid Json");
-        }
-
-        if (await MinioDenials.FindProblemAsync(metadata, accepted.Policy, cancellationToken) is { } outdated)
-        {
-            return S3Errors.MalformedPolicy.WithMessage(outdated);
         }
 
         if (BucketAccess.ForBucket(request.Bucket).Block.BlockPublicPolicy && PublicPolicy.IsPublic(accepted.Policy))

@@ -51,7 +51,7 @@ internal sealed class PutBucketLifecycleConfiguration(
         var lifecycle = (parser ?? LifecycleConfiguration.Document)
             .Parse(body)
             .WithMinimumSize(request.Header(LifecycleConfiguration.MinimumSizeHeader));
-        if (await transitions.FindProblemAsync(lifecycle, cancellationToken) is { } problem)
+        if (transitions.FindProblem(lifecycle) is { } problem)
         {
             return problem;
         }

@@ -164,11 +164,6 @@ internal sealed class PutBucketReplication(
             return VersioningRequired;
         }
 
-        if (await ServerFeatures.FindReplicationProblemAsync(metadata, cancellationToken) is { } outdated)
-        {
-            return S3Errors.InvalidRequest.WithMessage(outdated);
-        }
-
         // Check the author as deliveries will see it, without this request's address and headers.
         var author = await authors.FindAsync(plan.Author, cancellationToken);
         foreach (var rule in plan.Destinations.SelectMany(destination => destination.Rules))

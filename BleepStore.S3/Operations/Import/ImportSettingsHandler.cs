@@ -269,8 +269,7 @@ internal sealed class ImportSettingsHandler(
             if (
                 setting.Name == ImportedSetting.Lifecycle
                 && wanted is not null
-                && await transitions.FindProblemAsync(LifecycleConfiguration.Document.Read(wanted), cancellationToken)
-                    is { } problem
+                && transitions.FindProblem(LifecycleConfiguration.Document.Read(wanted)) is { } problem
             )
             {
                 throw new S3Exception(problem);

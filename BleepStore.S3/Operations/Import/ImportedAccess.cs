@@ -1,16 +1,14 @@
 using System.Text.Json;
-using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Configurations;
 using BleepStore.S3.Rules.Copies;
 using BleepStore.S3.Rules.Policies;
-using BleepStore.S3.Rules.Policies.Minio;
 
 namespace BleepStore.S3.Operations.Import;
 
 /// <summary>Applies the target bucket's protections to the ACLs and the policy that an import brings.</summary>
-internal sealed class ImportedAccess(AclAdapter acls, CopiedPolicies policies, IMetadataStore metadata)
+internal sealed class ImportedAccess(AclAdapter acls, CopiedPolicies policies)
 {
     /// <summary>
     /// Adapts a version's ACL, and adds a message for each unknown account to <paramref name="losses"/>. The command counts the other changes.
@@ -66,20 +64,6 @@ internal sealed class ImportedAccess(AclAdapter acls, CopiedPolicies policies, I
         var bucket = merge.Bucket;
         BucketPolicyRules.CheckSize(document);
         var policy = PolicyDocument.Parse(document, PolicyKind.Bucket, bucket.Name);
-        if (await ConditionKeys.FindUpgradeProblemAsync(policy, metadata, cancellationToken) is { } problem)
-        {
-            throw ImportProtocol.Invalid($"The policy was not imported, because {problem}.");
-        }
-
-        if (await MinioDenials.FindProblemAsync(metadata, policy, cancellationToken) is { } outdated)
-        {
-            var omission = $"The policy's Denies of MinIO's own actions were left out. {outdated} Then import again.";
-            merge.Results.Add(new SettingResult(ImportedSetting.Policy, IsLost: true, omission));
-            return MinioDenials.Remove(document) is { } rest
-                ? await ConvertPolicyAsync(merge, rest, cancellationToken)
-                : null;
-        }
-
         var isPublic = PublicPolicy.IsPublic(policy);
         var current = bucket.Configurations.GetValueOrDefault(BucketAccess.PolicyName);
         var ids = merge.Request.PrincipalIds ?? [];

@@ -72,7 +72,7 @@ internal sealed class ReplicaHandler(
         switch (action)
         {
             case ReplicaProtocol.Check:
-                await receiver.RequireReadyAsync(request.Bucket, cancellationToken);
+                ReplicaReceiver.RequireVersioning(request.Bucket);
                 return new ReplicaReply
                 {
                     HasObjectLock = request.Bucket.ObjectLockEnabled,

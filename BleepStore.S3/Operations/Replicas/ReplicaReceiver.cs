@@ -50,14 +50,12 @@ internal sealed class ReplicaReceiver(
         );
 
     /// <summary>Throws unless the bucket can hold replicas.</summary>
-    public async ValueTask RequireReadyAsync(BucketRecord bucket, CancellationToken cancellationToken)
+    public static void RequireVersioning(BucketRecord bucket)
     {
         if (bucket.Versioning != VersioningState.Enabled)
         {
             throw ImportProtocol.Invalid("Destination bucket must have versioning enabled.");
         }
-
-        await rules.RequireUpgradedAsync(cancellationToken);
     }
 
     /// <summary>Adds a version whose data is the request's body.</summary>
@@ -151,7 +149,7 @@ internal sealed class ReplicaReceiver(
     )
     {
         var bucket = request.Bucket;
-        await RequireReadyAsync(bucket, cancellationToken);
+        RequireVersioning(bucket);
         var (version, note) = await rules.AdaptAsync(request, ReplicaUpdate.Narrow(sent, changes), cancellationToken);
         if (await FindCopyAsync(bucket, version, cancellationToken) is not { } stored)
         {
@@ -209,7 +207,7 @@ internal sealed class ReplicaReceiver(
     )
     {
         var bucket = request.Bucket;
-        await RequireReadyAsync(bucket, cancellationToken);
+        RequireVersioning(bucket);
         if (await FindCopyAsync(bucket, sent, cancellationToken) is not { } stored)
         {
             return new ReplicaReply { IsMissing = true };
@@ -277,7 +275,7 @@ internal sealed class ReplicaReceiver(
         CancellationToken cancellationToken
     )
     {
-        await RequireReadyAsync(request.Bucket, cancellationToken);
+        RequireVersioning(request.Bucket);
         var (version, note) = await rules.AdaptAsync(request, sent, cancellationToken);
         await rules.RequireAddableAsync(request, version, cancellationToken);
         var order = await ReplicaOrder.ChooseAsync(metadata, request.Bucket, version, cancellationToken);

@@ -29,7 +29,7 @@ internal sealed class ReplicaRemover(
     )
     {
         var bucket = request.Bucket;
-        await receiver.RequireReadyAsync(bucket, cancellationToken);
+        ReplicaReceiver.RequireVersioning(bucket);
         if (await FindAsync(bucket, key, message, cancellationToken) is not { } stored)
         {
             return true;

@@ -42,21 +42,6 @@ internal sealed class ReplicaRules(
         "s3:GetObjectLegalHold",
     ];
 
-    private volatile bool _isUpgraded;
-
-    /// <summary>Throws while the store has a server that would drop the replica mark.</summary>
-    public async ValueTask RequireUpgradedAsync(CancellationToken cancellationToken)
-    {
-        if (
-            !_isUpgraded && await ServerFeatures.FindReplicationProblemAsync(metadata, cancellationToken) is { } problem
-        )
-        {
-            throw new S3Exception(S3Errors.ServiceUnavailable.WithMessage(problem));
-        }
-
-        _isUpgraded = true;
-    }
-
     /// <summary>Validates a version and adapts it to the bucket. The note says what was dropped.</summary>
     public async ValueTask<(ObjectRecord Version, string? Note)> AdaptAsync(
         S3Request request,

@@ -19,14 +19,13 @@ using Commands = BleepStore.Metadata.Commands;
 namespace BleepStore.S3.Operations.Uploads;
 
 /// <summary>CreateMultipartUpload: https://docs.aws.amazon.com/AmazonS3/latest/API/API_CreateMultipartUpload.html</summary>
-internal sealed partial class CreateMultipartUpload(
+internal sealed class CreateMultipartUpload(
     IMetadataStore metadata,
     QuotaGuard quotas,
     EncryptionRules encryptions,
     AclReader acls,
     StorageClassRules classes,
-    TimeProvider time,
-    ILogger<CreateMultipartUpload> logger
+    TimeProvider time
 ) : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } =
@@ -112,13 +111,17 @@ internal sealed partial class CreateMultipartUpload(
             ChecksumAlgorithm = algorithm is { } a ? (int)a : 0,
             ChecksumType = type is { } t ? (int)t : 0,
             Encryption = encryption?.Record,
+
+            // AWS takes conditions only at completion, but MinIO's clients send them only here.
+            IfMatch = condition.IfMatch,
+            IfNoneMatch = condition.IfNoneMatch,
         };
         var outcome = await metadata.ExecuteAsync(
             new Commands.CreateUpload
             {
                 Time = now,
                 Bucket = request.Bucket.Name,
-                Upload = await WithConditionAsync(upload, condition, request, cancellationToken),
+                Upload = upload,
                 Event = request.Event,
             },
             cancellationToken
@@ -153,45 +156,5 @@ internal sealed partial class CreateMultipartUpload(
         Span<byte> random = stackalloc byte[16];
         RandomNumberGenerator.Fill(random);
         return string.Create(CultureInfo.InvariantCulture, $"{now.UtcTicks:x16}{Convert.ToHexStringLower(random)}");
-    }
-
-    // AWS takes conditions only at completion, but MinIO's clients send them only here. Release 0.8.0 would drop them from the record.
-    private async ValueTask<UploadRecord> WithConditionAsync(
-        UploadRecord upload,
-        Commands.WriteCondition condition,
-        S3Request request,
-        CancellationToken cancellationToken
-    )
-    {
-        if (condition is { IfMatch: null, IfNoneMatch: false })
-        {
-            return upload;
-        }
-
-        if (
-            await ServerFeatures.FindOldServerAsync(metadata, ServerFeatures.EnforcedRules, cancellationToken) is
-            { } old
-        )
-        {
-            Log.ConditionNotStored(logger, request.Incoming.RequestId, old.Name);
-            return upload;
-        }
-
-        return upload with
-        {
-            IfMatch = condition.IfMatch,
-            IfNoneMatch = condition.IfNoneMatch,
-        };
-    }
-
-    private static partial class Log
-    {
-        [LoggerMessage(
-            9970,
-            LogLevel.Warning,
-            "Request {RequestId}: the upload's precondition holds now, but will not be checked again at completion, "
-                + "because the server {Server} runs an earlier release. Upgrade every server of the store"
-        )]
-        public static partial void ConditionNotStored(ILogger logger, string requestId, string server);
     }
 }

@@ -14,36 +14,25 @@ namespace BleepStore.S3.Operations.Uploads;
 /// Keeps a copy in parts of an encrypted object encrypted, as CopyObject does. An upload does not name its sources when it starts, so it
 /// switches to SSE-S3 at the first part that is copied from an encrypted object. Earlier parts are encrypted at completion.
 /// </summary>
-internal sealed partial class InheritedEncryption(
+internal sealed class InheritedEncryption(
     IMetadataStore metadata,
     ObjectKeys keys,
     ObjectReader reader,
     ContentWriter blobs,
-    TimeProvider time,
-    ILogger<InheritedEncryption> logger
+    TimeProvider time
 ) : IDisposable
 {
     // A completion cannot reserve memory for a copy, because it already holds its part list. This limit bounds the buffers instead.
     private readonly SemaphoreSlim _rewrites = new(2);
 
-    /// <summary>Encrypts an unencrypted upload. Returns the key for its parts, or null if a server of an earlier release prevents that.</summary>
+    /// <summary>Encrypts an unencrypted upload. Returns the key for its parts.</summary>
     /// <exception cref="S3Exception">NoSuchUpload.</exception>
-    public async ValueTask<ObjectEncryption?> StartAsync(
+    public async ValueTask<ObjectEncryption> StartAsync(
         S3Request request,
         UploadRecord upload,
         CancellationToken cancellationToken
     )
     {
-        // Release 0.8.0 would complete the upload with unencrypted parts, and the object would be unreadable.
-        if (
-            await ServerFeatures.FindOldServerAsync(metadata, ServerFeatures.EnforcedRules, cancellationToken) is
-            { } old
-        )
-        {
-            Log.NotInherited(logger, request.Incoming.RequestId, old.Name);
-            return null;
-        }
-
         var created = await keys.CreateAsync(
             new EncryptionRequest(EncryptionMode.SseS3),
             request.CallerId,
@@ -126,15 +115,4 @@ internal sealed partial class InheritedEncryption(
                 ?? throw new InvalidOperationException("The upload's data key cannot be unwrapped."),
             CustomerKeyMd5: null
         );
-
-    private static partial class Log
-    {
-        [LoggerMessage(
-            9971,
-            LogLevel.Warning,
-            "Request {RequestId}: a part that is copied from an encrypted object is stored unencrypted, because the server {Server} "
-                + "runs an earlier release. Upgrade every server of the store, or set a default encryption for the bucket"
-        )]
-        public static partial void NotInherited(ILogger logger, string requestId, string server);
-    }
 }

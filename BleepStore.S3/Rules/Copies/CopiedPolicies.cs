@@ -52,15 +52,10 @@ internal sealed class CopiedPolicies(IMetadataStore metadata, AccountDirectory a
                 continue;
             }
 
-            // A session that the destination favors by name stays so. Release 0.8.0 cannot read the ID of a session.
-            var isSession = IdentityArn.TryParseSession(arn) is not null;
-            if (
-                isSession
-                && (favored.Contains(arn) || !await PrincipalBinding.CanBindSessionsAsync(metadata, cancellationToken))
-            )
+            // A session that the destination favors by name stays so.
+            if (IdentityArn.TryParseSession(arn) is not null && favored.Contains(arn))
             {
-                var keepsName = principal.IsRestricted || favored.Contains(arn);
-                names[principal] = keepsName ? arn : PrincipalBinding.Bound(UnboundId, arn);
+                names[principal] = arn;
                 continue;
             }
 

@@ -109,14 +109,6 @@ internal sealed record ProtectedKeys(
                 return before;
             }
 
-            if (
-                row is null
-                && await ServerFeatures.FindKeyServiceProblemAsync(metadata, cancellationToken) is { } problem
-            )
-            {
-                throw new KeyServiceException(problem);
-            }
-
             var now = time.GetUtcNow();
             var bytes = JsonSerializer.SerializeToUtf8Bytes(after, ProtectedKeysJson.Default.ProtectedKeys);
             var isStored = row is null

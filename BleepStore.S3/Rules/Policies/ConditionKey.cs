@@ -70,9 +70,6 @@ internal sealed record ConditionKey(string Name, KeyScope Scope, KeyOrigin Origi
     /// <summary>The value that every anonymous client has. Unlike on AWS, a condition that accepts this value restricts no grant.</summary>
     public string? AnonymousValue { get; init; }
 
-    /// <summary>True if release 0.8.0 does not know the key, and would deny every request under a bucket policy that has it.</summary>
-    public bool NeedsUpgrade { get; init; }
-
     /// <summary>True for the keys of a listing's parameters.</summary>
     public bool IsListParameter { get; init; }
 

@@ -1,7 +1,5 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
-using BleepStore.Metadata;
-using BleepStore.Metadata.Records;
 using static BleepStore.S3.Rules.Policies.KeyOrigin;
 
 namespace BleepStore.S3.Rules.Policies;
@@ -137,14 +135,8 @@ internal static class ConditionKeys
         Absent("aws:CalledVia", NoServices),
         Absent("aws:CalledViaFirst", NoServices),
         Absent("aws:CalledViaLast", NoServices),
-        Absent("aws:CalledViaAWSMCP", NoServices) with
-        {
-            NeedsUpgrade = true,
-        },
-        Absent("aws:IsMcpServiceAction", NoServices) with
-        {
-            NeedsUpgrade = true,
-        },
+        Absent("aws:CalledViaAWSMCP", NoServices),
+        Absent("aws:IsMcpServiceAction", NoServices),
         Absent("aws:ChatbotSourceArn", NoServices),
         Absent("aws:Ec2InstanceSourcePrivateIPv4", NoServices),
         Absent("aws:Ec2InstanceSourceVpc", NoServices),
@@ -152,57 +144,21 @@ internal static class ConditionKeys
         {
             Limit = PublicLimit.FixedValue,
         },
-        Absent("ec2:RoleDelivery", NoServices) with
-        {
-            NeedsUpgrade = true,
-        },
-        Absent("ec2:SourceInstanceArn", NoServices) with
-        {
-            NeedsUpgrade = true,
-        },
-        Absent("glue:CredentialIssuingService", NoServices) with
-        {
-            NeedsUpgrade = true,
-        },
-        Absent("glue:RoleAssumedBy", NoServices) with
-        {
-            NeedsUpgrade = true,
-        },
-        Absent("identitystore:UserId", NoServices) with
-        {
-            NeedsUpgrade = true,
-        },
-        Absent("lambda:SourceFunctionArn", NoServices) with
-        {
-            NeedsUpgrade = true,
-        },
-        Absent("ssm:SourceInstanceArn", NoServices) with
-        {
-            NeedsUpgrade = true,
-        },
-        Absent("s3:deliverySourceArn", NoServices) with
-        {
-            NeedsUpgrade = true,
-        },
-        Absent("s3:logType", NoServices) with
-        {
-            NeedsUpgrade = true,
-        },
-        Absent("s3:resourceArnBeingAuthorized", NoServices) with
-        {
-            NeedsUpgrade = true,
-        },
+        Absent("ec2:RoleDelivery", NoServices),
+        Absent("ec2:SourceInstanceArn", NoServices),
+        Absent("glue:CredentialIssuingService", NoServices),
+        Absent("glue:RoleAssumedBy", NoServices),
+        Absent("identitystore:UserId", NoServices),
+        Absent("lambda:SourceFunctionArn", NoServices),
+        Absent("ssm:SourceInstanceArn", NoServices),
+        Absent("s3:deliverySourceArn", NoServices),
+        Absent("s3:logType", NoServices),
+        Absent("s3:resourceArnBeingAuthorized", NoServices),
         Absent("aws:MfaAge", NoMfa),
         Absent("aws:MultiFactorAuthAge", NoMfa),
-        Absent("s3:AccessGrantScope", NoAccessPoints) with
-        {
-            NeedsUpgrade = true,
-        },
+        Absent("s3:AccessGrantScope", NoAccessPoints),
         Absent("s3:AccessGrantsInstanceArn", NoAccessPoints),
-        Absent("s3:AccessGrantsLocationScope", NoAccessPoints) with
-        {
-            NeedsUpgrade = true,
-        },
+        Absent("s3:AccessGrantsLocationScope", NoAccessPoints),
         Absent("s3:AccessPointNetworkOrigin", NoAccessPoints),
         Absent("s3:AccessPointTag/", NoAccessPoints),
         Absent("s3:DataAccessPointAccount", NoAccessPoints) with
@@ -221,30 +177,12 @@ internal static class ConditionKeys
         Absent("s3:RequestJobPriority", NoJobs),
         Absent("s3:destinationRegion", NoPause),
         Absent("s3:isReplicationPauseRequest", NoPause),
-        Absent("s3:annotation-prefix", NoAnnotations) with
-        {
-            NeedsUpgrade = true,
-        },
-        Absent("s3:max-annotation-results", NoAnnotations) with
-        {
-            NeedsUpgrade = true,
-        },
-        Absent("s3:x-amz-object-annotation-directive", NoAnnotations) with
-        {
-            NeedsUpgrade = true,
-        },
-        Absent("s3:x-amz-object-if-match", NoAnnotations) with
-        {
-            NeedsUpgrade = true,
-        },
-        Absent("s3:object-lock-event-hold", NoEventHolds) with
-        {
-            NeedsUpgrade = true,
-        },
-        Absent("s3:object-lock-event-hold-duration-days", NoEventHolds) with
-        {
-            NeedsUpgrade = true,
-        },
+        Absent("s3:annotation-prefix", NoAnnotations),
+        Absent("s3:max-annotation-results", NoAnnotations),
+        Absent("s3:x-amz-object-annotation-directive", NoAnnotations),
+        Absent("s3:x-amz-object-if-match", NoAnnotations),
+        Absent("s3:object-lock-event-hold", NoEventHolds),
+        Absent("s3:object-lock-event-hold-duration-days", NoEventHolds),
         Absent("iam:PermissionsBoundary", NoBoundaries),
         Absent("iam:RoleTemplateARN", NoBoundaries),
     ];
@@ -259,27 +197,6 @@ internal static class ConditionKeys
         var id = slash < 0 ? normalized.AsSpan() : normalized.AsSpan(0, slash + 1);
         var lacksTagName = slash == normalized.Length - 1;
         return !lacksTagName && ById.TryGetValue(id, out var key) ? key : null;
-    }
-
-    /// <summary>Explains why a bucket policy cannot be stored before an upgrade has finished, or returns null if it can be.</summary>
-    public static async ValueTask<string?> FindUpgradeProblemAsync(
-        PolicyDocument policy,
-        IMetadataStore metadata,
-        CancellationToken cancellationToken
-    )
-    {
-        var unknown = policy
-            .Statements.SelectMany(statement => statement.Conditions)
-            .FirstOrDefault(condition => Find(condition.Key) is { NeedsUpgrade: true });
-        if (unknown is null)
-        {
-            return null;
-        }
-
-        var old = await ServerFeatures.FindOldServerAsync(metadata, ServerFeatures.EnforcedRules, cancellationToken);
-        return old is null
-            ? null
-            : $"the condition key {unknown.Spelling.Key} requires release 0.9.0 or later on every server";
     }
 
     private static ConditionKey Parameter(string name, string description) =>

@@ -32,10 +32,7 @@ internal static class GlobalKeys
         },
         Global("aws:RequestedRegion", Store, "`server.region`", keys => keys.Region.Name),
         Global("aws:ViaAWSService", Store, "`false`", _ => "false"),
-        Global("aws:ViaAWSMCPService", Store, "`false`", _ => "false") with
-        {
-            NeedsUpgrade = true,
-        },
+        Global("aws:ViaAWSMCPService", Store, "`false`", _ => "false"),
         // The caller.
         Global(
             "aws:PrincipalAccount",

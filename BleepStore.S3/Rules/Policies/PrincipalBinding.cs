@@ -26,7 +26,6 @@ internal sealed partial class PrincipalBinding(IMetadataStore metadata, AccountD
     public async ValueTask<string> BindAsync(string text, PolicyDocument policy, CancellationToken cancellationToken)
     {
         var bound = new Dictionary<string, string>(StringComparer.Ordinal);
-        var sessions = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var entry in policy.Statements.SelectMany(statement => statement.Principals?.Entries ?? []))
         {
             // A 12-digit account ID may belong to an account outside this store, but a canonical ID must exist in this store.
@@ -53,13 +52,8 @@ internal sealed partial class PrincipalBinding(IMetadataStore metadata, AccountD
                 && await FindSessionIdAsync(entry.Name, cancellationToken) is { } id
             )
             {
-                sessions[entry.Name] = Bound(id, entry.Name);
+                bound[entry.Name] = Bound(id, entry.Name);
             }
-        }
-
-        if (sessions.Count > 0 && await CanBindSessionsAsync(metadata, cancellationToken))
-        {
-            bound = bound.Concat(sessions).ToDictionary(StringComparer.Ordinal);
         }
 
         return bound.Count == 0 ? text : Replace(text, name => bound.GetValueOrDefault(name));
@@ -131,12 +125,6 @@ internal sealed partial class PrincipalBinding(IMetadataStore metadata, AccountD
 
         return [.. texts.Select(text => Replace(text, name => displayNames.GetValueOrDefault(name)))];
     }
-
-    /// <summary>Returns false while a server runs release 0.8.0, which cannot read a bound session and would deny everything.</summary>
-    public static async ValueTask<bool> CanBindSessionsAsync(
-        IMetadataStore metadata,
-        CancellationToken cancellationToken
-    ) => await ServerFeatures.FindOldServerAsync(metadata, ServerFeatures.EnforcedRules, cancellationToken) is null;
 
     /// <summary>Converts a stored policy back to its submitted form, with ARNs even for deleted principals.</summary>
     public static string WithoutIds(string text) => Replace(text, name => TrySplit(name)?.Arn);

@@ -9,8 +9,6 @@ namespace BleepStore.S3.Rules.Tiering;
 /// <summary>Decides which storage classes clients can use, and which tier stores each of them.</summary>
 internal sealed class StorageClassRules(StorageTiers tiers, IMetadataStore metadata)
 {
-    private const int TierFeatureLevel = 3;
-
     /// <summary>The classes that are accepted without a tier. The class is then only a label.</summary>
     public static readonly ImmutableArray<string> Labels =
     [
@@ -87,9 +85,4 @@ internal sealed class StorageClassRules(StorageTiers tiers, IMetadataStore metad
 
     /// <summary>Returns whether the class is an archive class that a tier serves.</summary>
     public bool HasArchive(string storageClass) => IsArchive(storageClass) && tiers.ForClass(storageClass) is not null;
-
-    /// <summary>Returns false during a rolling upgrade or a rolling restart that adds the tier, while some server could not read the blob.</summary>
-    public async ValueTask<bool> CanWriteAsync(StorageTier tier, CancellationToken cancellationToken) =>
-        !tier.IsMissingOnPeer
-        && await ServerFeatures.FindOldServerAsync(metadata, TierFeatureLevel, cancellationToken) is null;
 }

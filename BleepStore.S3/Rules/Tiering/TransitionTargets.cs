@@ -1,5 +1,3 @@
-using BleepStore.Metadata;
-using BleepStore.Metadata.Records;
 using BleepStore.S3.Rules.Configurations;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage.Tiers;
@@ -7,10 +5,8 @@ using BleepStore.Storage.Tiers;
 namespace BleepStore.S3.Rules.Tiering;
 
 /// <summary>Checks that the store can carry out the transitions of a lifecycle configuration, before the configuration is stored.</summary>
-internal sealed class TransitionTargets(IMetadataStore metadata, StorageClassRules classes)
+internal sealed class TransitionTargets(StorageClassRules classes)
 {
-    private const int FeatureLevel = 3;
-
     /// <summary>Explains the first transition to a class that no tier serves, or returns null.</summary>
     public static string? FindUnserved(LifecycleConfiguration configuration, Func<string, bool> isServed) =>
         configuration
@@ -24,28 +20,12 @@ internal sealed class TransitionTargets(IMetadataStore metadata, StorageClassRul
                 + $"Add a tier with 'classes: [{name}]' to storage.tiers in the server's configuration, or remove the transition.",
         };
 
-    /// <summary>Explains why the configuration cannot be stored yet, or returns null. Release 0.2 cannot read a stored transition.</summary>
-    public static async ValueTask<string?> FindUpgradeProblemAsync(
-        IMetadataStore metadata,
-        LifecycleConfiguration configuration,
-        CancellationToken cancellationToken
-    ) =>
-        configuration.Rules.Any(rule => rule.HasTransitions)
-        && await ServerFeatures.FindOldServerAsync(metadata, FeatureLevel, cancellationToken) is not null
-            ? "A server of this store runs a release without lifecycle transitions. Upgrade every server of the store."
-            : null;
-
     /// <inheritdoc cref="StorageClassRules.FindTier"/>
     public StorageTier? FindTier(string storageClass) => classes.FindTier(storageClass);
 
     /// <summary>Returns the error for a configuration that cannot be stored, or null.</summary>
-    public async ValueTask<S3Error?> FindProblemAsync(
-        LifecycleConfiguration configuration,
-        CancellationToken cancellationToken
-    ) =>
+    public S3Error? FindProblem(LifecycleConfiguration configuration) =>
         FindUnserved(configuration, name => FindTier(name) is not null) is { } unserved
             ? S3Errors.InvalidStorageClass.WithMessage(unserved)
-        : await FindUpgradeProblemAsync(metadata, configuration, cancellationToken) is { } old
-            ? S3Errors.InvalidRequest.WithMessage(old)
-        : null;
+            : null;
 }

@@ -17,8 +17,8 @@ internal interface IIndexCatalog
     /// <summary>Returns the sealed IDs. There are none once an earlier release has started, because it does not maintain the index.</summary>
     ValueTask<IndexCoverage> ReadCoverageAsync(CancellationToken cancellationToken);
 
-    /// <summary>Returns the term in which IDs can be sealed, or null while a server of an earlier release is running.</summary>
-    ValueTask<uint?> BeginAsync(CancellationToken cancellationToken);
+    /// <summary>Returns the term in which IDs can be sealed.</summary>
+    ValueTask<uint> BeginAsync(CancellationToken cancellationToken);
 
     /// <summary>Voids the seals, so that the blobs are scanned until the index has been built again.</summary>
     ValueTask DiscardAsync(CancellationToken cancellationToken);

@@ -73,10 +73,7 @@ internal sealed partial class ShardIndexer(PoolContext pool, BlobIdSource ids)
             return;
         }
 
-        if (await _index.BeginAsync(cancellationToken) is not { } term)
-        {
-            return;
-        }
+        var term = await _index.BeginAsync(cancellationToken);
 
         var coverage = await _index.ReadCoverageAsync(cancellationToken);
         var gaps = coverage.ListGaps(BlobRange.OfBoot(due.Boot) with { Last = due.Value });
@@ -116,10 +113,7 @@ internal sealed partial class ShardIndexer(PoolContext pool, BlobIdSource ids)
 
     private async ValueTask<Work?> FindEndedAsync(CancellationToken cancellationToken)
     {
-        if (await _index.BeginAsync(cancellationToken) is not { } term)
-        {
-            return null;
-        }
+        var term = await _index.BeginAsync(cancellationToken);
 
         var coverage = await _index.ReadCoverageAsync(cancellationToken);
         var series = await _index.ListEndedSeriesAsync(ids.Issued.Last.Boot, coverage, cancellationToken);
@@ -178,10 +172,12 @@ internal sealed partial class ShardIndexer(PoolContext pool, BlobIdSource ids)
     private async ValueTask<bool> FoldAsync(CancellationToken cancellationToken)
     {
         var rows = await _index.ListLooseAsync(after: null, LooseRowsPerStep, cancellationToken);
-        if (rows.IsEmpty || await _index.BeginAsync(cancellationToken) is null)
+        if (rows.IsEmpty)
         {
             return false;
         }
+
+        await _index.BeginAsync(cancellationToken);
 
         await Parallel.ForEachAsync(
             rows.GroupBy(row => IndexPage.NumberOf(row.Id)),

@@ -7,7 +7,6 @@ using BleepStore.Metadata.Records;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Rules.Policies;
 using BleepStore.Tests.Configuration;
-using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Minio;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Servers;
@@ -176,51 +175,6 @@ public sealed class FlawedPolicyTests
         (await server.SendUnsignedAsync("PUT", "/box/file")).Status.ShouldBe(403);
         (await server.SendAsync("GET", "/box?policy")).Status.ShouldBe(block == "true" ? 200 : 404);
         (await server.SendAsync("PUT", "/box?policy", policy)).Status.ShouldBe(403);
-    }
-
-    [Fact]
-    public async Task A_key_that_an_earlier_release_does_not_know_waits_for_the_upgrade()
-    {
-        await using var metadata = SharedEngines.Open(
-            new FaultyRowStore(seed: 1, isBad: false).Open(),
-            new() { CacheTtl = TimeSpan.Zero }
-        );
-        var perimeter = Statement(
-            "Deny",
-            "s3:*",
-            "#box/*",
-            "'Principal':'*','Condition':{'Null':{'ec2:SourceInstanceArn':'false'}}"
-        );
-        var policy = PolicyDocument.Parse(Policy(perimeter), PolicyKind.Bucket, "box");
-        (await ConditionKeys.FindUpgradeProblemAsync(policy, metadata, Token)).ShouldBeNull();
-
-        var old = new ServerRecord
-        {
-            Boot = 0,
-            Beat = 1,
-            FeatureLevel = ServerFeatures.Compression,
-        };
-        await metadata.ExecuteAsync(
-            new StartBoot
-            {
-                Time = TimeProvider.System.GetUtcNow(),
-                Node = 0,
-                RootHighestBoot = 0,
-                Server = old,
-            },
-            Token
-        );
-
-        (await ConditionKeys.FindUpgradeProblemAsync(policy, metadata, Token))
-            .ShouldNotBeNull()
-            .ShouldContain("ec2:SourceInstanceArn");
-        (
-            await ConditionKeys.FindUpgradeProblemAsync(
-                PolicyDocument.Parse(Policy(Useless), PolicyKind.Bucket),
-                metadata,
-                Token
-            )
-        ).ShouldBeNull();
     }
 
     private static async Task<string> ArnAsync(QueryClient root, string resource) =>

@@ -32,9 +32,8 @@ public sealed class MixedReleaseReplicationTests
             await server.RestartAsync(Token, earlier => earlier with { Executable = RepositoryPaths.ServerExecutable });
             await SetTargetAsync(source, destination);
             await attributes.ShouldArriveAsync();
+            await attributes.ShouldKeepHoldOfReplicaAsync();
         }
-
-        await attributes.ShouldKeepHoldOfReplicaAsync();
     }
 
     // A restarted server listens on another port.

@@ -6,8 +6,8 @@ namespace BleepStore.Tests.EndToEnd.Upgrades;
 /// <summary>Builds the previous release from the repository's history, and keeps the result for later runs.</summary>
 internal static class PreviousRelease
 {
-    public const string Version = "0.8.0";
-    public const string Commit = "e4dc177783863bc69a20615b9c74cabdc2634f28";
+    public const string Version = "0.9.0";
+    public const string Commit = "8a43e48e8d789130b28d0f6caf5da82dded359e9";
 
 #pragma warning disable VSTHRD011 // The factory only queues work to the thread pool, so it cannot deadlock.
     private static readonly Lazy<Task<string>> Executable = new(() => Task.Run(BuildAsync, CancellationToken.None));

@@ -52,7 +52,7 @@ internal sealed class ReplicatedAttributes(ServerProcess source, ServerProcess d
         await WaitForAsync($"{Replica}?legal-hold", "<Status>OFF</Status>");
     }
 
-    /// <summary>Follows <see cref="ShouldArriveAsync"/>. Holds only once every server of both sites runs this build.</summary>
+    /// <summary>Follows <see cref="ShouldArriveAsync"/>. A hold that was set on the replica must outlast a change of tags.</summary>
     public async Task ShouldKeepHoldOfReplicaAsync()
     {
         await WaitForEmptyQueueAsync();

@@ -212,9 +212,9 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
             // Both releases now write, and each reads what the other wrote.
             var before = workload.Acknowledged;
             workload.Start(Token);
-            await earlier.FinishAsync(clients[^1], isProtected: false, Token);
+            await earlier.FinishAsync(clients[^1], Token);
             var later = await UploadsInFlight.StartAsync(client, Token);
-            await later.FinishAsync(clients[^1], isProtected: client == clients[^1], Token);
+            await later.FinishAsync(clients[^1], Token);
             foreach (var writer in clients)
             {
                 await UndeleteAsync(writer, "undeleted");
@@ -231,9 +231,9 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
             (workload.Acknowledged - before).ShouldBeGreaterThanOrEqualTo(ChangesPerStep);
             await workload.VerifyAsync(Token);
             await finishStep(server);
+            await new ReplicatedAttributes(servers[0], servers[^1]).ShouldKeepHoldOfReplicaAsync();
         }
 
-        await new ReplicatedAttributes(servers[0], servers[^1]).ShouldKeepHoldOfReplicaAsync();
         await RunAsync(servers[0], "replication", "status", "--wait", "--timeout", "180s");
         using var replica = new CrashClient { Endpoint = servers[0].S3Url, Name = ReplicaBucket };
         var keys = await clients[0].ListAsync(Token);

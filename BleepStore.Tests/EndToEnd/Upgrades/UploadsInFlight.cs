@@ -31,12 +31,11 @@ internal sealed class UploadsInFlight(string conditionalId, string copyId, strin
     }
 
     /// <summary>Completes the uploads, and checks their condition and encryption.</summary>
-    /// <param name="isProtected">True if every server ran this build when the uploads started. Otherwise, they behave as in release 0.8.0.</param>
-    public async Task FinishAsync(CrashClient client, bool isProtected, CancellationToken token)
+    public async Task FinishAsync(CrashClient client, CancellationToken token)
     {
         (await client.PutAsync("once", [2], token)).Expect(HttpStatusCode.OK);
         var completed = await client.CompleteUploadAsync("once", conditionalId, [(1, eTags[0])], token);
-        completed.Expect(isProtected ? HttpStatusCode.PreconditionFailed : HttpStatusCode.OK);
+        completed.Expect(HttpStatusCode.PreconditionFailed);
         await client.AbortUploadAsync("once", conditionalId, token);
 
         (await client.CompleteUploadAsync("secret-copy", copyId, [(1, eTags[1]), (2, eTags[2])], token)).Expect(
@@ -45,7 +44,7 @@ internal sealed class UploadsInFlight(string conditionalId, string copyId, strin
         var copy = (await client.SendAsync("GET", $"{Path}/secret-copy", [], token)).Expect(HttpStatusCode.OK);
         byte[] expected = [.. Head, .. Secret];
         copy.Body.ShouldBe(expected);
-        copy.Headers.ContainsKey(Sse).ShouldBe(isProtected);
+        copy.Headers.ContainsKey(Sse).ShouldBeTrue();
 
         (await client.DeleteAsync("once", token)).Expect(HttpStatusCode.NoContent);
         (await client.DeleteAsync("secret-copy", token)).Expect(HttpStatusCode.NoContent);

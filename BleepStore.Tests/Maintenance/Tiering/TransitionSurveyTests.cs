@@ -44,7 +44,7 @@ public sealed class TransitionSurveyTests : StoreTest<MemoryEngine>
         await using var cold = new TestTier("cold", "GLACIER");
         var (tiers, settings) = (new StorageTiers([cold.Tier]), LifecycleSettings.Default);
         var (targets, backlog) = (
-            new TransitionTargets(metadata, new StorageClassRules(tiers, metadata)),
+            new TransitionTargets(new StorageClassRules(tiers, metadata)),
             new TierBacklog(metadata, settings, clock)
         );
         var survey = new TransitionSurvey(

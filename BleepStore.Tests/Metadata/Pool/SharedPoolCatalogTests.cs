@@ -102,32 +102,6 @@ public sealed class SharedPoolCatalogTests : PoolCatalogTest<ObservedEngine>
     }
 
     [Fact]
-    public async Task Nothing_is_sealed_while_a_server_of_an_earlier_release_runs()
-    {
-        await using var other = Engine.Open();
-        var boot = await other.ExecuteAsync(
-            new StartBoot
-            {
-                Time = Now(),
-                Node = 0,
-                RootHighestBoot = 0,
-                Server = new ServerRecord
-                {
-                    Boot = 0,
-                    Beat = 1,
-                    FeatureLevel = 2,
-                },
-            },
-            Cancellation
-        );
-        (await Catalog.Index.BeginAsync(Cancellation)).ShouldBeNull();
-
-        await other.ExecuteAsync(new RemoveServer { Time = Now(), Boot = boot }, Cancellation);
-
-        (await Catalog.Index.BeginAsync(Cancellation)).ShouldBe(boot);
-    }
-
-    [Fact]
     public async Task Of_two_relocations_of_a_blob_only_one_succeeds()
     {
         await SetEpochAsync(1);

@@ -8,13 +8,12 @@ using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Rules.Clones;
-using BleepStore.S3.Rules.Configurations;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Provisioning.Declarations;
 
-/// <summary>A declaration does not override another account, or a server with another configuration or release.</summary>
+/// <summary>A declaration does not override another account, or a server with another configuration.</summary>
 public sealed class DeclarationConflictTests : IAsyncDisposable
 {
     private const string Target =
@@ -56,33 +55,6 @@ public sealed class DeclarationConflictTests : IAsyncDisposable
             var boot = new NodeBoot(Node: 0, Boot: 1000) { StartedAt = DateTimeOffset.UnixEpoch };
             return new StoreSeeding(ScopeOf(yaml, options), boot, options.ToEnvironment()).SeedAsync(Token);
         }
-    }
-
-    [Fact]
-    public async Task Compression_is_not_enabled_while_a_server_cannot_read_compressed_data()
-    {
-        const string Yaml = "server: {buckets: [{name: one, compression: true}]}";
-        await AddServerAsync(ServerFeatures.Compression - 1);
-
-        var report = await new DeclarationApplier(ScopeOf(Yaml, new TestServerOptions())).ApplyAsync(Token);
-
-        (await GetBucketAsync("one")).Configurations.ContainsKey(BucketCompression.Configuration).ShouldBeFalse();
-        report!.Skipped.ShouldHaveSingleItem();
-    }
-
-    [Fact]
-    public async Task Transitions_are_not_stored_while_a_server_cannot_read_tiers()
-    {
-        const string Yaml =
-            "server: {buckets: [{name: one, lifecycle: [{Status: Enabled, Filter: {}, Transitions: [{Days: 30, StorageClass: STANDARD_IA}]}]}]}";
-        var options = new TestServerOptions { DataDirectory = _directory.Join("data") };
-        options.AddLocalTier("cold", "STANDARD_IA", _directory.Join("tier"));
-        await AddServerAsync(featureLevel: 0);
-
-        var report = await new DeclarationApplier(ScopeOf(Yaml, options)).ApplyAsync(Token);
-
-        (await GetBucketAsync("one")).Configurations.ContainsKey(LifecycleConfiguration.Document.Name).ShouldBeFalse();
-        report!.Skipped.ShouldHaveSingleItem();
     }
 
     [Fact]

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
@@ -54,26 +53,6 @@ public sealed class OutdatedScanTests : IAsyncLifetime
 
         var version = (await _source.Metadata.FindObjectAsync(_queue.BucketId, "early", Token))!;
         version.Replication.ShouldNotBeNull().Find(_queue.DestinationId).ShouldNotBeNull();
-    }
-
-    [Fact]
-    public async Task A_survey_does_not_finish_while_a_server_of_an_earlier_release_records_no_differences()
-    {
-        await UpdateAsync(progress => progress with { Survey = null });
-        var old = new ServerRecord { Boot = 1, FeatureLevel = 1 };
-        var metadata = OverriddenCalls.Around(_source.Metadata, (name, _) => name switch
-            {
-                "get_" + nameof(IMetadataStore.IsShared) => true,
-                nameof(IMetadataStore.ListServersAsync) => new ValueTask<(long, ImmutableArray<ServerRecord>)>(
-                    (0, [old])
-                ),
-                _ => null,
-            });
-        var context = ActivatorUtilities.CreateInstance<ReplicationContext>(_source.Server.Services, metadata);
-
-        await new KeySurvey(context, Bucket, _queue, new OutageGate(context, Bucket, _queue)).AdvanceAsync(Token);
-
-        (await ReadProgressAsync()).Survey.ShouldBeNull();
     }
 
     [Fact]

@@ -334,18 +334,6 @@ public sealed class ReplicationRuleTests
         }
     }
 
-    [Fact]
-    public void Rules_wait_until_every_server_is_upgraded()
-    {
-        var upgraded = new ServerRecord { Boot = 1, FeatureLevel = ServerFeatures.Current };
-
-        ServerFeatures.FindReplicationProblem([upgraded]).ShouldBeNull();
-        ServerFeatures
-            .FindReplicationProblem([upgraded, new ServerRecord { Boot = 2, Name = "node-2" }])
-            .ShouldNotBeNull()
-            .ShouldContain("node-2");
-    }
-
     private static async Task<(string, string, DateTime?)[]> ListAsync(ReplicationSource source, string bucket) =>
         [
             .. (

@@ -105,7 +105,7 @@ internal sealed class BucketRestore(
             cancellationToken
         );
         source = await source.WithRootKeyAsync(settings.RootKey, cancellationToken);
-        source = await OmitUnsupportedCompressionAsync(source, report, cancellationToken);
+        source = OmitUnsupportedCompression(source, report);
         await RequirePrefixAsync(source, manifest.Name, settings, cancellationToken);
 
         using var catalog = new PackCatalog(repository);
@@ -192,17 +192,10 @@ internal sealed class BucketRestore(
     }
 
     /// <summary>Removes the compression setting if this store would reject it, so that the data is expanded, and counted at that size.</summary>
-    private async Task<SnapshotBucket> OmitUnsupportedCompressionAsync(
-        SnapshotBucket source,
-        BucketRestoreReport report,
-        CancellationToken cancellationToken
-    )
+    private SnapshotBucket OmitUnsupportedCompression(SnapshotBucket source, BucketRestoreReport report)
     {
         var bucket = source.Record;
-        if (
-            BucketCompression.Of(bucket) is null
-            || await compression.FindObstacleAsync(cancellationToken) is not { } obstacle
-        )
+        if (BucketCompression.Of(bucket) is null || compression.FindObstacle() is not { } obstacle)
         {
             return source;
         }

@@ -61,7 +61,7 @@ internal static class MinioConditions
                 ? compiled.Operator.Comparison != Comparison.Null
                 : Equivalent.Contains(key)
                     || (
-                        ConditionKeys.Find(key) is { NeedsUpgrade: false }
+                        ConditionKeys.Find(key) is { Origin: not KeyOrigin.Absent }
                         && EquivalentPrefixes.Any(prefix => key.StartsWith(prefix, StringComparison.Ordinal))
                     );
             if (!isSupported)

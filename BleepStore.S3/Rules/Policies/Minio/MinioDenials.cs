@@ -1,9 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.Encodings.Web;
-using System.Text.Json;
-using System.Text.Json.Nodes;
-using BleepStore.Metadata;
-using BleepStore.Metadata.Records;
 
 namespace BleepStore.S3.Rules.Policies.Minio;
 
@@ -21,11 +16,6 @@ internal static class MinioDenials
         "s3:ListenBucketNotification",
         "s3:ListenNotification",
     ];
-
-    private static readonly JsonSerializerOptions Output = new()
-    {
-        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-    };
 
     /// <summary>Returns true if a pattern matches one of <see cref="Actions"/>, and none of AWS's.</summary>
     public static bool IsMinioOnly(PolicyPattern action) =>
@@ -48,58 +38,4 @@ internal static class MinioDenials
             }
         }
     }
-
-    /// <summary>Explains why the store cannot hold a policy yet, or returns null. Release 0.8.0 does not accept these actions.</summary>
-    public static async ValueTask<string?> FindProblemAsync(
-        IMetadataStore metadata,
-        PolicyDocument policy,
-        CancellationToken cancellationToken
-    )
-    {
-        if (
-            policy.Statements.SelectMany(statement => statement.Actions.Patterns).FirstOrDefault(IsMinioOnly)
-            is not { } action
-        )
-        {
-            return null;
-        }
-
-        return
-            await ServerFeatures.FindOldServerAsync(metadata, ServerFeatures.EnforcedRules, cancellationToken)
-                is { } old
-            ? $"The server {old.Name} runs a release that cannot enforce a Deny of {action.Source} in a bucket policy. Upgrade every server of the store."
-            : null;
-    }
-
-    /// <summary>Returns a translated policy without these actions, or null if no statement is left.</summary>
-    public static string? Remove(string text)
-    {
-        var policy = JsonNode.Parse(text)!.AsObject();
-        var kept = new JsonArray();
-        foreach (var statement in ItemsOf(policy["Statement"]))
-        {
-            var actions = ItemsOf(statement["Action"]).Select(action => action.GetValue<string>()).ToList();
-            if (actions.RemoveAll(action => IsMinioOnly(MinioActions.Compile(action))) == 0)
-            {
-                kept.Add(statement.DeepClone());
-            }
-            else if (actions.Count > 0)
-            {
-                statement["Action"] = MinioConditions.ToArray(actions);
-                kept.Add(statement.DeepClone());
-            }
-        }
-
-        policy.Remove("Id");
-        policy["Statement"] = kept;
-        return kept.Count == 0 ? null : policy.ToJsonString(Output);
-    }
-
-    private static IEnumerable<JsonNode> ItemsOf(JsonNode? node) =>
-        node switch
-        {
-            null => [],
-            JsonArray array => array.OfType<JsonNode>(),
-            _ => [node],
-        };
 }

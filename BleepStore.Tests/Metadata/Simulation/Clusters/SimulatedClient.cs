@@ -106,7 +106,7 @@ internal sealed class SimulatedClient(ClusterSimulation run, SimulatedNode node)
         );
         if (
             slices.Count != parts.Count
-            || !await linker.CanLinkAsync(slices, "STANDARD", CancellationToken.None)
+            || !linker.CanLink(slices, "STANDARD")
             || await linker.TryLinkAsync(Bucket, _key, slices, CancellationToken.None) is not { } content
         )
         {

@@ -1,5 +1,3 @@
-using BleepStore.Metadata.Commands;
-using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
@@ -11,10 +9,10 @@ namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>When a store with a shared database may link copies.</summary>
 [Part(Parts.Services)]
-public sealed class LinkUpgradeTests : StoreTest<DynamoEngine>
+public sealed class LinkLimitTests : StoreTest<DynamoEngine>
 {
     [Fact]
-    public async Task Nothing_is_linked_while_an_earlier_release_runs_or_if_the_record_would_not_fit_into_a_commit()
+    public async Task Nothing_is_linked_if_the_record_would_not_fit_into_a_commit()
     {
         await using var disk = new LocalStore();
         var space = FreeSpaceGuard.Create(
@@ -38,26 +36,7 @@ public sealed class LinkUpgradeTests : StoreTest<DynamoEngine>
             SegmentSlice.Whole(NewBlob(1 << 20))
         );
 
-        (await linker.CanLinkAsync([slice], "STANDARD", Cancellation)).ShouldBeTrue();
-        (
-            await linker.CanLinkAsync([.. Enumerable.Repeat(slice, Store.MaxSegments + 1)], "STANDARD", Cancellation)
-        ).ShouldBeFalse();
-
-        await ExecuteAsync(
-            new StartBoot
-            {
-                Time = Now(),
-                Node = 0,
-                RootHighestBoot = 0,
-                Server = new ServerRecord
-                {
-                    Boot = 0,
-                    Beat = 1,
-                    FeatureLevel = 2,
-                },
-            }
-        );
-
-        (await linker.CanLinkAsync([slice], "STANDARD", Cancellation)).ShouldBeFalse();
+        linker.CanLink([slice], "STANDARD").ShouldBeTrue();
+        linker.CanLink([.. Enumerable.Repeat(slice, Store.MaxSegments + 1)], "STANDARD").ShouldBeFalse();
     }
 }
