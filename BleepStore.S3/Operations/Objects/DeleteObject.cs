@@ -55,7 +55,7 @@ internal sealed class DeleteObject(IMetadataStore metadata, ObjectDeleter delete
             new Commands.DeleteObjects
             {
                 Event = request.Event,
-                Time = OriginalTime.Resolve(request, time),
+                Time = time.GetUtcNow(),
                 Bucket = request.Bucket.Name,
                 BucketId = request.Bucket.BucketId,
                 Keys =

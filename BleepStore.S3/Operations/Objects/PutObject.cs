@@ -151,10 +151,10 @@ internal sealed class PutObject(
             new Commands.PutObject
             {
                 Event = request.Event,
-                Time = OriginalTime.Resolve(request, time),
+                Time = time.GetUtcNow(),
                 Bucket = request.Bucket.Name,
                 BucketId = request.Bucket.BucketId,
-                Object = OriginalTime.Protect(request, record, time),
+                Object = record,
                 InlineBody = content.InlineBody,
                 VersionSalt = ObjectVersions.NewSalt(request.Bucket),
                 Condition = condition,

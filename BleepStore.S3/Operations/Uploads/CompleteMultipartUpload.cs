@@ -132,11 +132,11 @@ internal sealed class CompleteMultipartUpload(
             new Commands.CompleteUpload
             {
                 Event = request.Event,
-                Time = OriginalTime.Resolve(request, time),
+                Time = time.GetUtcNow(),
                 Bucket = request.Bucket.Name,
                 BucketId = request.Bucket.BucketId,
                 UploadId = upload.UploadId,
-                Object = OriginalTime.Protect(request, record, time),
+                Object = record,
                 Parts = [.. parts.Select(part => new ManifestPart(part.PartNumber, part.Size))],
                 PartsDigest = Commands.CompleteUpload.DigestParts(parts),
                 PartListDigest = list.Digest(),

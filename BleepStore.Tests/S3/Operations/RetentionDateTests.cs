@@ -16,7 +16,7 @@ public sealed class RetentionDateTests(TestServerFixture fixture) : IClassFixtur
     [Theory]
     [InlineData("backdated-whole", false)]
     [InlineData("backdated-parts", true)]
-    public async Task A_backdated_upload_gets_the_whole_default_retention(string bucket, bool hasParts)
+    public async Task A_client_cannot_backdate_an_upload_or_its_default_retention(string bucket, bool hasParts)
     {
         await CreateVaultAsync(bucket);
         using var client = fixture.Server.CreateClient(fixture.Server.AccessKey, fixture.Server.SecretKey);
@@ -27,7 +27,7 @@ public sealed class RetentionDateTests(TestServerFixture fixture) : IClassFixtur
         await (hasParts ? PutPartsAsync(client, bucket) : PutAsync(client, bucket));
 
         var head = await Client.GetObjectMetadataAsync(bucket, Key, Token);
-        head.LastModified!.Value.ToUniversalTime().Year.ShouldBe(2020);
+        head.LastModified!.Value.ToUniversalTime().Year.ShouldBeGreaterThan(2020);
         head.ObjectLockRetainUntilDate!.Value.ShouldBeGreaterThan(
             TimeProvider.System.GetUtcNow().UtcDateTime.AddDays(28)
         );

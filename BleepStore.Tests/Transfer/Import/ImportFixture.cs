@@ -21,11 +21,11 @@ public sealed class ImportFixture : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         Source = await TestServer.StartAsync(options =>
-            WithKmsKey(options, "source-only")
+            WithKmsKey(Backdating.Allow(options), "source-only")
                 .Set("encryption.allow_customer_keys_over_http", "true")
                 .AddUser("guest", "guest-secret", id: "guest")
         );
-        Target = await TestServer.StartAsync();
+        Target = await TestServer.StartAsync(options => Backdating.Allow(options));
     }
 
     public async ValueTask DisposeAsync()

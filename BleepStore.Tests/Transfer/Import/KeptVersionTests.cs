@@ -5,6 +5,7 @@ using BleepStore.Api.CommandLine;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Storage.Gateways;
 using BleepStore.Tests.Transfer.Replication;
+using static BleepStore.Tests.Transfer.Import.Backdating;
 using static BleepStore.Tests.Transfer.Import.ImportFixture;
 
 namespace BleepStore.Tests.Transfer.Import;
@@ -44,7 +45,7 @@ public sealed class KeptVersionTests(ImportFixture fixture) : IClassFixture<Impo
         await fixture.RunAsync(0, Bucket, "--verify");
         (await HistoryAsync(Bucket)).ShouldBe([null, "first"]);
 
-        await PutAsync(Source, Bucket, Key, "third", put => Backdate(put, "2020-01-01T00:00:00Z"));
+        await PutAsync(Source, Bucket, Key, "third", put => Backdate(put));
         await fixture.RunAsync(0, Bucket, "--recopy-deleted");
         await fixture.RunAsync(0, Bucket, "--verify");
         (await HistoryAsync(Bucket)).ShouldBe(["third", null, "first"]);
@@ -82,7 +83,7 @@ public sealed class KeptVersionTests(ImportFixture fixture) : IClassFixture<Impo
     {
         const string Bucket = "backdated";
         await ImportAsync(Bucket, "first");
-        await PutAsync(Source, Bucket, Key, "second", put => Backdate(put, "2020-01-01T00:00:00Z"));
+        await PutAsync(Source, Bucket, Key, "second", put => Backdate(put));
 
         await fixture.RunAsync(0, Bucket);
 
@@ -94,12 +95,12 @@ public sealed class KeptVersionTests(ImportFixture fixture) : IClassFixture<Impo
     {
         const string Bucket = "rewritten";
         await ImportAsync(Bucket);
-        await PutAsync(Source, Bucket, Key, "data", put => Backdate(put, "2020-01-01T00:00:00Z"));
+        await PutAsync(Source, Bucket, Key, "data", put => Backdate(put));
         await fixture.RunAsync(0, Bucket);
         await PutAsync(Source, Bucket, Key, "data", put =>
         {
             put.ServerSideEncryptionMethod = ServerSideEncryptionMethod.AES256;
-            Backdate(put, "2021-01-01T00:00:00Z");
+            Backdate(put, year: 2021);
         });
         await fixture.RunAsync(0, Bucket);
         (await HistoryAsync(Bucket)).ShouldBe(["data"]);
@@ -174,8 +175,6 @@ public sealed class KeptVersionTests(ImportFixture fixture) : IClassFixture<Impo
             await replication.RunAsync(0, "verify", bucket, "--read-data");
         }
     }
-
-    private static void Backdate(PutObjectRequest put, string time) => put.Headers["x-bleepstore-original-time"] = time;
 
     private async Task ImportAsync(string bucket, params string[] contents)
     {

@@ -2,6 +2,7 @@ using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Tests.Storage.Gateways;
 using BleepStore.Tests.Support.Servers;
+using static BleepStore.Tests.Transfer.Import.Backdating;
 using static BleepStore.Tests.Transfer.Import.ImportFixture;
 
 namespace BleepStore.Tests.Transfer.Import;
@@ -127,9 +128,7 @@ public sealed class RepeatedImportTests(ImportFixture fixture) : IClassFixture<I
         await PutAsync(Source, "dated", "first", "data");
         await fixture.RunAsync(0, "dated");
         await PutAsync(Source, "dated", "first", "overwritten");
-        await PutAsync(Source, "dated", "backdated", "data", put =>
-            put.Headers["x-bleepstore-original-time"] = "2020-01-01T00:00:00Z"
-        );
+        await PutAsync(Source, "dated", "backdated", "data", put => Backdate(put));
 
         await fixture.RunAsync(0, "dated");
         await fixture.ShouldBeEqualAsync("dated");
@@ -137,9 +136,7 @@ public sealed class RepeatedImportTests(ImportFixture fixture) : IClassFixture<I
         // A deletion on both sides leaves the number of old versions unchanged, so the command can only report the difference.
         await Source.DeleteObjectAsync("dated", "first", Token);
         await Target.DeleteObjectAsync("dated", "first", Token);
-        await PutAsync(Source, "dated", "hidden", "data", put =>
-            put.Headers["x-bleepstore-original-time"] = "2020-01-01T00:00:00Z"
-        );
+        await PutAsync(Source, "dated", "hidden", "data", put => Backdate(put));
         for (var run = 0; run < 2; run++)
             (await fixture.RunAsync(1, "dated")).ShouldContain("not copied: dated/hidden");
 
@@ -156,9 +153,7 @@ public sealed class RepeatedImportTests(ImportFixture fixture) : IClassFixture<I
         await fixture.RunAsync(0, "superseded");
         var deleted = (await Source.ListVersionsAsync("superseded", Token)).Versions.Single();
         await Source.DeleteObjectAsync("superseded", "key", deleted.VersionId, Token);
-        await PutAsync(Source, "superseded", "key", "late", put =>
-            put.Headers["x-bleepstore-original-time"] = "2020-01-01T00:00:00Z"
-        );
+        await PutAsync(Source, "superseded", "key", "late", put => Backdate(put));
 
         (await fixture.RunAsync(0, "superseded", "--delete", "--dry-run")).ShouldContain("It would be removed.");
         (await fixture.RunAsync(0, "superseded", "--delete")).ShouldNotContain("It is kept");
@@ -198,11 +193,11 @@ public sealed class RepeatedImportTests(ImportFixture fixture) : IClassFixture<I
     {
         await Source.PutBucketAsync(bucket, Token);
         await MinioServer.SetVersioningAsync(Source, bucket, VersionStatus.Enabled);
-        await PutAsync(Source, bucket, "key", "deleted", Backdate);
+        await PutAsync(Source, bucket, "key", "deleted", put => Backdate(put));
         await fixture.RunAsync(0, bucket);
         var deleted = (await Source.ListVersionsAsync(bucket, Token)).Versions.Single().VersionId;
         await Source.DeleteObjectAsync(bucket, "key", deleted, Token);
-        await PutAsync(Source, bucket, "key", "late", Backdate);
+        await PutAsync(Source, bucket, "key", "late", put => Backdate(put));
         await PutAsync(Source, bucket, "key", "unreadable", put =>
         {
             put.ServerSideEncryptionCustomerMethod = ServerSideEncryptionCustomerMethod.AES256;
@@ -216,9 +211,6 @@ public sealed class RepeatedImportTests(ImportFixture fixture) : IClassFixture<I
         await fixture.RunAsync(1, bucket, "--delete");
 
         (await Target.ListVersionsAsync(bucket, Token)).Versions.Select(copy => copy.VersionId).ShouldContain(deleted);
-
-        static void Backdate(PutObjectRequest put) =>
-            put.Headers["x-bleepstore-original-time"] = "2020-01-01T00:00:00Z";
     }
 
     [Fact]
@@ -348,9 +340,7 @@ public sealed class RepeatedImportTests(ImportFixture fixture) : IClassFixture<I
         {
             await client.PutBucketAsync("earlier", Token);
             await MinioServer.SetVersioningAsync(client, "earlier", VersionStatus.Enabled);
-            await PutAsync(client, "earlier", "key", "data", put =>
-                put.Headers["x-bleepstore-original-time"] = "2020-01-01T00:00:00Z"
-            );
+            await PutAsync(client, "earlier", "key", "data", put => Backdate(put));
         }
 
         await fixture.RunAsync(0, "earlier");
