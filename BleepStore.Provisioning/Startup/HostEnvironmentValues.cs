@@ -55,7 +55,6 @@ internal sealed record HostEnvironmentValues
     public ILoggerFactory CreateLoggers(BleepStoreOptions options) =>
         LoggerFactory.Create(logging =>
         {
-            ReleasedLogCategories.Add(logging);
             logging.AddFilter(AuditLog.Category, options.Logging.AuditLog ? LogLevel.Information : LogLevel.None);
             (
                 ConfigureLogging
