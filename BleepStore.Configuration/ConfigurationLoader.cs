@@ -218,11 +218,7 @@ internal static class ConfigurationLoader
         new SettingScopes(options, settings, environment).Check();
         MissingProtections.Check(options, settings, environment);
         var undeclared = AccountLists.Check(options, settings);
-        ImmutableArray<string> warnings =
-        [
-            .. UnknownVariables.Warnings(environment, settings.Known),
-            .. folder.Warning is { } notice ? [notice] : Array.Empty<string>(),
-        ];
+        ImmutableArray<string> warnings = [.. UnknownVariables.Warnings(environment, settings.Known)];
         return settings.Errors.Count == 0
             ? options with
             {

@@ -26,20 +26,14 @@ internal sealed class DataDirectory
     private readonly SettingReader _settings;
     private readonly string? _checkout;
     private readonly string _path;
-    private readonly string? _warning;
 
     public DataDirectory(SettingReader settings, IReadOnlyDictionary<string, string> environment)
     {
         _settings = settings;
         _checkout = environment.FindVariable(CheckoutVariable);
         var path = ExpandHome(settings.Read(Key, DefaultPath, SettingTypes.Text));
-        (_path, _warning) = _checkout is null
-            ? (path, null)
-            : Locate(_checkout, path, IsSet ? Environment.CurrentDirectory : _checkout, ContainsStore);
+        _path = _checkout is null || IsSet ? path : Path.GetFullPath(path, _checkout);
     }
-
-    /// <summary>A warning that the store's location is ambiguous, or null.</summary>
-    public string? Warning { get; private set; }
 
     /// <summary>True if the server runs on a developer's computer, through <c>dotnet run</c> or an AppHost.</summary>
     public bool IsInCheckout => _checkout is not null;
@@ -74,14 +68,8 @@ internal sealed class DataDirectory
     {
         var defaultPath = Path.Join(_path, name);
         var path = _settings.Read(key, defaultPath, SettingTypes.Text);
-        if (!isUsed)
+        if (!isUsed || _settings.OriginOf(key) is null)
         {
-            return path;
-        }
-
-        if (_settings.OriginOf(key) is null)
-        {
-            Warning = _warning;
             return path;
         }
 
@@ -94,37 +82,8 @@ internal sealed class DataDirectory
             );
         }
 
-        return _checkout is null ? path : Locate(_checkout, path, Environment.CurrentDirectory, Path.Exists).Path;
+        return path;
     }
-
-    /// <summary>
-    /// Resolves a store's path when the server is started by <c>dotnet run</c>. If no store exists at that path, looks for one under the
-    /// BleepStore.Api project directory, where an earlier run may have created it. Without this fallback, the server would create an empty
-    /// store, and the data would appear to be lost.
-    /// </summary>
-    private static (string Path, string? Notice) Locate(
-        string checkout,
-        string path,
-        string start,
-        Func<string, bool> exists
-    )
-    {
-        var resolved = Path.GetFullPath(path, start);
-        var inProject = Path.GetFullPath(path, Path.Join(checkout, "BleepStore.Api"));
-        return resolved == inProject || !exists(inProject) ? (resolved, null)
-            : exists(resolved)
-                ? (
-                    resolved,
-                    $"found two stores: using {resolved} and ignoring {inProject}. To use the other store, pass --data {inProject}."
-                )
-            : (
-                inProject,
-                $"using the existing store in {inProject}. The expected location is {resolved}; stop the server and move the directory there."
-            );
-    }
-
-    private static bool ContainsStore(string folder) =>
-        File.Exists(Path.Join(folder, DatabaseName)) || Directory.Exists(Path.Join(folder, ObjectsName));
 
     /// <summary>Expands a leading tilde, which the shell does not do in <c>--data=~/x</c> or in a configuration file.</summary>
     public static string ExpandHome(string path) =>

@@ -4,7 +4,7 @@ using BleepStore.Storage.Pool.Disks;
 
 namespace BleepStore.Tests.Configuration;
 
-/// <summary>One directory sets the location of a store. An existing store is found instead of being replaced with an empty one.</summary>
+/// <summary>One directory sets the location of a store.</summary>
 public sealed class DataDirectoryTests : IDisposable
 {
     private readonly DirectoryInfo _checkout = Directory.CreateTempSubdirectory("bleepstore-checkout-");
@@ -58,32 +58,6 @@ public sealed class DataDirectoryTests : IDisposable
     }
 
     [Fact]
-    public void A_store_below_the_project_is_opened_there()
-    {
-        MakeStore("BleepStore.Api/data");
-        var options = LoadInCheckout();
-        options.Metadata.SqlitePath.ShouldBe(In("BleepStore.Api/data/metadata.db"));
-        options.Storage.LocalRoot.ShouldBe(In("BleepStore.Api/data/objects"));
-        options
-            .Warnings.ShouldHaveSingleItem()
-            .ShouldStartWith($"using the existing store in {In("BleepStore.Api/data")}.");
-    }
-
-    [Fact]
-    public void With_two_stores_the_message_names_the_opened_one_and_how_to_choose()
-    {
-        MakeStore("BleepStore.Api/data");
-        MakeStore("data");
-        var options = LoadInCheckout();
-        options.Metadata.SqlitePath.ShouldBe(In("data/metadata.db"));
-        options.Warnings.ShouldBe([
-            $"found two stores: using {In("data")} and ignoring {In("BleepStore.Api/data")}. To use the other store, pass --data {In("BleepStore.Api/data")}.",
-        ]);
-        LoadInCheckout(("data", In("BleepStore.Api/data"))).Warnings.ShouldBeEmpty();
-        LoadInCheckout(("metadata:engine", "memory"), ("storage:backend", "memory")).Warnings.ShouldBeEmpty();
-    }
-
-    [Fact]
     public void A_checkout_reserves_one_gibibyte_whatever_the_size_of_the_disk()
     {
         const long terabyte = 1_000_000_000_000;
@@ -100,12 +74,6 @@ public sealed class DataDirectoryTests : IDisposable
     public void Dispose() => _checkout.Delete(recursive: true);
 
     private string In(string path) => Path.GetFullPath(path, _checkout.FullName);
-
-    private void MakeStore(string folder)
-    {
-        Directory.CreateDirectory(In(folder));
-        File.WriteAllText(In(folder + "/metadata.db"), "");
-    }
 
     private BleepStoreOptions LoadInCheckout(params (string Path, string Value)[] flags) =>
         Load(new Dictionary<string, string> { [DataDirectory.CheckoutVariable] = _checkout.FullName }, flags);

@@ -15,8 +15,7 @@ internal static class DeclarationVariables
         var variables = context.EnvironmentVariables;
         foreach (var (index, (name, declaration)) in store.Buckets.Index())
         {
-            // Programs written for release 0.2 can depend on the index of a bucket without settings.
-            var entry = EntryOf("SERVER__BUCKETS", declaration.Settings.Count == 0 ? index : FirstIndex + index);
+            var entry = EntryOf("SERVER__BUCKETS", FirstIndex + index);
             variables[declaration.Settings.Count == 0 ? entry : $"{entry}__NAME"] = name;
             foreach (var (key, value) in declaration.Settings)
             {
