@@ -78,12 +78,10 @@ public interface IMetadataStore : IAsyncDisposable
     ValueTask<BucketCounters> CountAsync(long bucketId, CancellationToken cancellationToken);
 
     /// <summary>Returns a bucket's usage, or zeros if it does not exist.</summary>
-    async ValueTask<BucketUsage> GetUsageAsync(long bucketId, CancellationToken cancellationToken) =>
-        new BucketUsage(await CountAsync(bucketId, cancellationToken));
+    ValueTask<BucketUsage> GetUsageAsync(long bucketId, CancellationToken cancellationToken);
 
-    /// <summary>Returns the usage of every bucket by bucket id. Empty if the engine does not support this query.</summary>
-    ValueTask<IReadOnlyDictionary<long, BucketUsage>> ListUsageAsync(CancellationToken cancellationToken) =>
-        ValueTask.FromResult<IReadOnlyDictionary<long, BucketUsage>>(ImmutableDictionary<long, BucketUsage>.Empty);
+    /// <summary>Returns the usage of every bucket by bucket id.</summary>
+    ValueTask<IReadOnlyDictionary<long, BucketUsage>> ListUsageAsync(CancellationToken cancellationToken);
 
     /// <summary>Returns the bucket count and the totals across all buckets.</summary>
     ValueTask<StoreCounters> CountAllAsync(CancellationToken cancellationToken);
@@ -225,8 +223,7 @@ public interface IMetadataStore : IAsyncDisposable
     /// pairs the database with its storage backend. Backups and exports do not include properties. Use <see cref="UpdateProperty"/> to
     /// change one.
     /// </summary>
-    ValueTask<string?> FindPropertyAsync(string name, CancellationToken cancellationToken) =>
-        ValueTask.FromResult<string?>(null);
+    ValueTask<string?> FindPropertyAsync(string name, CancellationToken cancellationToken);
 
     /// <summary>
     /// Lists the store properties whose names start with a prefix, in name order. The returned names do not include the prefix.
@@ -237,7 +234,7 @@ public interface IMetadataStore : IAsyncDisposable
         string? after,
         int limit,
         CancellationToken cancellationToken
-    ) => ValueTask.FromResult(ImmutableArray<KeyValuePair<string, string>>.Empty);
+    );
 
     /// <summary>Returns the lifecycle scan's checkpoint, or null if the last scan finished. See <see cref="SetLifecyclePlace"/>.</summary>
     ValueTask<LifecyclePlace?> FindLifecyclePlaceAsync(CancellationToken cancellationToken);
@@ -264,15 +261,14 @@ public interface IMetadataStore : IAsyncDisposable
     );
 
     /// <summary>Counts pending events and dead letters (events that could not be delivered) in constant time.</summary>
-    ValueTask<OutboxCounters> CountEventsAsync(CancellationToken cancellationToken) =>
-        ValueTask.FromResult(default(OutboxCounters));
+    ValueTask<OutboxCounters> CountEventsAsync(CancellationToken cancellationToken);
 
     /// <summary>Lists dead letters in event order.</summary>
     ValueTask<ImmutableArray<DeadLetter>> ListDeadLettersAsync(
         (long Sequence, int Ordinal)? after,
         int limit,
         CancellationToken cancellationToken
-    ) => ValueTask.FromResult(ImmutableArray<DeadLetter>.Empty);
+    );
 
     /// <summary>
     /// Finds the row that records which object version or part uses a blob. The row exists until the blob is garbage collected.
@@ -315,11 +311,10 @@ public interface IMetadataStore : IAsyncDisposable
     ValueTask<ImmutableArray<string>> ListBackendsAsync(CancellationToken cancellationToken);
 
     /// <summary>Returns the usage of each storage tier that holds data, by tier name, in constant time.</summary>
-    ValueTask<IReadOnlyDictionary<string, TierUsage>> ListTierUsageAsync(CancellationToken cancellationToken) =>
-        ValueTask.FromResult<IReadOnlyDictionary<string, TierUsage>>(ImmutableDictionary<string, TierUsage>.Empty);
+    ValueTask<IReadOnlyDictionary<string, TierUsage>> ListTierUsageAsync(CancellationToken cancellationToken);
 
     /// <summary>Returns the counters of compression, in constant time.</summary>
-    ValueTask<CompressionUsage> GetCompressionUsageAsync(CancellationToken cancellationToken) => default;
+    ValueTask<CompressionUsage> GetCompressionUsageAsync(CancellationToken cancellationToken);
 
     /// <summary>
     /// Applies a command in one transaction. On return, the change is visible to queries, and it is durable if <see cref="IsDurable"/> is
@@ -354,15 +349,14 @@ public interface IMetadataStore : IAsyncDisposable
     ValueTask VerifyAsync(CancellationToken cancellationToken) => ValueTask.CompletedTask;
 
     /// <summary>True if <see cref="OpenSnapshotAsync"/> works without copying the database.</summary>
-    bool HasCheapSnapshots => false;
+    bool HasCheapSnapshots { get; }
 
     /// <summary>
     /// Opens a read-only point-in-time snapshot for backups. The snapshot's <see cref="PublishedSequence"/> identifies that point in time.
     /// The snapshot does not block writes but may prevent the engine from reclaiming space, so dispose it promptly.
     /// </summary>
     /// <exception cref="NotSupportedException">The engine does not support snapshots.</exception>
-    ValueTask<IMetadataStore> OpenSnapshotAsync(CancellationToken cancellationToken) =>
-        throw new NotSupportedException($"The metadata engine {Engine} cannot be backed up by BleepStore.");
+    ValueTask<IMetadataStore> OpenSnapshotAsync(CancellationToken cancellationToken);
 }
 
 /// <summary>Totals for the whole store.</summary>

@@ -10,9 +10,6 @@ namespace BleepStore.Metadata;
 /// </summary>
 public interface IMetadataTransaction
 {
-    private const string NoDeadLetters = "This metadata engine does not support dead letters.";
-    private const string NoQuotas = "This metadata engine does not support quotas.";
-
     /// <summary>The current command's sequence number. If the command writes nothing, the next command reuses the number.</summary>
     long Sequence { get; }
 
@@ -45,13 +42,13 @@ public interface IMetadataTransaction
     void AddToCounters(long bucketId, long objects, long bytes);
 
     /// <summary>Returns a bucket's counters, including the changes made in this transaction.</summary>
-    internal BucketUsage GetUsage(long bucketId) => throw new NotSupportedException(NoQuotas);
+    internal BucketUsage GetUsage(long bucketId);
 
     /// <summary>Finds a bucket's counters of noncurrent versions and uploads. Returns null if counting has not started.</summary>
-    internal UsageCounters? FindUsageCounters(long bucketId) => null;
+    internal UsageCounters? FindUsageCounters(long bucketId);
 
     /// <summary>Replaces an existing bucket's counters of noncurrent versions and uploads. A null value deletes the counters.</summary>
-    internal void PutUsageCounters(long bucketId, UsageCounters? counters) { }
+    internal void PutUsageCounters(long bucketId, UsageCounters? counters);
 
     /// <summary>
     /// Adjusts a bucket's counters of noncurrent versions and uploads. The counters are initialized by a scan of the bucket, and
@@ -72,12 +69,10 @@ public interface IMetadataTransaction
     }
 
     /// <summary>Lists the noncurrent versions and delete markers that follow the given one, by key and then newest first.</summary>
-    internal IReadOnlyList<ObjectRecord> ListVersions(long bucketId, string afterKey, long afterOrder, int limit) =>
-        throw new NotSupportedException(NoQuotas);
+    internal IReadOnlyList<ObjectRecord> ListVersions(long bucketId, string afterKey, long afterOrder, int limit);
 
     /// <summary>Lists the open uploads that follow the given one, by key and then upload id.</summary>
-    internal IReadOnlyList<UploadRecord> ListUploads(long bucketId, string afterKey, string afterUploadId, int limit) =>
-        throw new NotSupportedException(NoQuotas);
+    internal IReadOnlyList<UploadRecord> ListUploads(long bucketId, string afterKey, string afterUploadId, int limit);
 
     /// <summary>Finds a key's current object, which is never a delete marker.</summary>
     ObjectRecord? FindObject(long bucketId, string key);
@@ -154,7 +149,7 @@ public interface IMetadataTransaction
     internal int ForgetResults(long operationsBefore, DateTimeOffset uploadsBefore, int limit) => 0;
 
     /// <summary>Lists idempotency records by ascending timestamp (order), starting at <paramref name="from"/>.</summary>
-    IReadOnlyList<RememberedOperation> ListOperations(long from, int limit) => [];
+    IReadOnlyList<RememberedOperation> ListOperations(long from, int limit);
 
     /// <summary>Open uploads of a bucket, at most <paramref name="limit"/>.</summary>
     IReadOnlyList<UploadRecord> ListUploads(long bucketId, int limit);
@@ -166,7 +161,7 @@ public interface IMetadataTransaction
     void DeleteBlobOwner(UInt128 blobId);
 
     /// <summary>Adjusts one of the <see cref="BackendCounters"/>. Adding or deleting an owner row already does so.</summary>
-    internal void AddToBackend(string counter, long change) { }
+    internal void AddToBackend(string counter, long change);
 
     /// <summary>Stores an inline body (object data kept in the metadata) under its blob id.</summary>
     void PutInlineBody(UInt128 blobId, ReadOnlyMemory<byte> body);
@@ -199,17 +194,17 @@ public interface IMetadataTransaction
     }
 
     /// <summary>Finds a pending event.</summary>
-    OutboxEvent? FindEvent(long sequence, int ordinal) => throw new NotSupportedException(NoDeadLetters);
+    OutboxEvent? FindEvent(long sequence, int ordinal);
 
     /// <summary>Reinserts an event at its original outbox position.</summary>
-    void PutEvent(OutboxEvent row) => throw new NotSupportedException(NoDeadLetters);
+    void PutEvent(OutboxEvent row);
 
     /// <summary>Finds a dead letter (an event that could not be delivered) by its original outbox position.</summary>
-    DeadLetter? FindDeadLetter(long sequence, int ordinal) => throw new NotSupportedException(NoDeadLetters);
+    DeadLetter? FindDeadLetter(long sequence, int ordinal);
 
-    void PutDeadLetter(DeadLetter letter) => throw new NotSupportedException(NoDeadLetters);
+    void PutDeadLetter(DeadLetter letter);
 
-    void DeleteDeadLetter(long sequence, int ordinal) => throw new NotSupportedException(NoDeadLetters);
+    void DeleteDeadLetter(long sequence, int ordinal);
 
     AccountRecord? FindAccount(string accountId);
 
@@ -241,11 +236,10 @@ public interface IMetadataTransaction
     void PutStoreKey(int id, ReadOnlyMemory<byte> wrappedKey);
 
     /// <summary>Returns a store property (a small named value that describes this database), or null if it is not set.</summary>
-    string? FindProperty(string name) => null;
+    string? FindProperty(string name);
 
     /// <summary>Sets a store property. A null value deletes it.</summary>
-    void PutProperty(string name, string? value) =>
-        throw new NotSupportedException("This metadata engine does not support store properties.");
+    void PutProperty(string name, string? value);
 
     /// <summary>Sets a store property whose name no concurrent command uses, which needs no protection against conflicts.</summary>
     internal void AddProperty(string name, string value) => PutProperty(name, value);

@@ -63,7 +63,7 @@ public interface IDispatchObserver
     void Displaced(int events);
 
     /// <summary>Events had a target that is not configured, or that their account may not use. Those not discarded became dead letters.</summary>
-    void Unroutable(string target, string reason, int discarded) { }
+    void Unroutable(string target, string reason, int discarded);
 
     /// <summary>A metadata operation failed. Delivery is retried after a delay.</summary>
     void Failed(string target, Exception exception);

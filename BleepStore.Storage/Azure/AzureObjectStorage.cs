@@ -5,34 +5,12 @@ using BleepStore.Storage.Gateways;
 
 namespace BleepStore.Storage.Azure;
 
-/// <summary>Opens a storage backend on Azure Blob Storage.</summary>
+/// <summary>Connects to Azure Blob Storage.</summary>
 public static class AzureObjectStorage
 {
     private static readonly HttpClientTransport Transport = new(
         BufferingHandler.CreateStorageClient(Timeout.InfiniteTimeSpan, trust: null)
     );
-
-    /// <summary>Opens the backend and reads <c>store.json</c>, which identifies the store that owns the blobs.</summary>
-    /// <param name="connectionString">The storage account connection string, including the account key.</param>
-    /// <param name="container">The name of an existing container.</param>
-    /// <param name="prefix">The name prefix for all blobs. May be empty.</param>
-    /// <param name="naming">Whether Azure blobs are named after BleepStore's blob id or after the client's bucket and key.</param>
-    /// <exception cref="StorageUnavailableException">The account is unreachable or rejected the request.</exception>
-    /// <exception cref="FormatException">The connection string is invalid.</exception>
-    public static ValueTask<GatewayObjectStorage> OpenAsync(
-        string connectionString,
-        string container,
-        string prefix,
-        TimeProvider time,
-        CancellationToken cancellationToken,
-        ObjectNaming naming = ObjectNaming.Id
-    ) =>
-        GatewayObjectStorage.OpenAsync(
-            Connect(connectionString, container, prefix),
-            cancellationToken,
-            time: time,
-            naming: naming
-        );
 
     internal static AzureBlobProvider Connect(
         string connectionString,

@@ -6,34 +6,10 @@ using Google.Apis.Storage.v1;
 
 namespace BleepStore.Storage.Gcp;
 
-/// <summary>Opens a storage backend on Google Cloud Storage.</summary>
+/// <summary>Connects to Google Cloud Storage.</summary>
 public static class GcsObjectStorage
 {
     internal const string Scope = "https://www.googleapis.com/auth/devstorage.read_write";
-
-    /// <summary>Opens the backend and reads <c>store.json</c>, which identifies the store that owns the blobs.</summary>
-    /// <param name="credentialsFile">A Google credentials file of any type, or null for anonymous access.</param>
-    /// <param name="endpointUrl">A custom endpoint, or null for the default.</param>
-    /// <param name="bucket">The name of an existing bucket.</param>
-    /// <param name="prefix">The name prefix for all objects. May be empty.</param>
-    /// <param name="naming">The object naming scheme.</param>
-    /// <exception cref="StorageUnavailableException">The service is unreachable or rejected the request.</exception>
-    /// <exception cref="InvalidDataException">The credentials file is invalid or has an unsupported type.</exception>
-    public static ValueTask<GatewayObjectStorage> OpenAsync(
-        string? credentialsFile,
-        string? endpointUrl,
-        string bucket,
-        string prefix,
-        TimeProvider time,
-        CancellationToken cancellationToken,
-        ObjectNaming naming = ObjectNaming.Id
-    ) =>
-        GatewayObjectStorage.OpenAsync(
-            Connect(credentialsFile, endpointUrl, bucket, prefix),
-            cancellationToken,
-            time: time,
-            naming: naming
-        );
 
     internal static GcsBlobProvider Connect(
         string? credentialsFile,

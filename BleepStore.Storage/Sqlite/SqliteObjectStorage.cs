@@ -10,15 +10,8 @@ public static class SqliteObjectStorage
     /// <param name="mayRemove">
     /// False to keep the unreferenced data that an earlier process left behind, such as incomplete uploads, for inspection.
     /// </param>
+    /// <param name="maxSizeBytes">A limit on the total size of the blobs, or null.</param>
     /// <exception cref="FileSystem.StoreLockedException">Another process has locked the database.</exception>
-    public static ValueTask<GatewayObjectStorage> OpenAsync(
-        string path,
-        bool mayRemove,
-        TimeProvider time,
-        CancellationToken cancellationToken
-    ) => OpenAsync(path, mayRemove, maxSizeBytes: null, time, cancellationToken);
-
-    /// <summary>Opens the database with a limit on the total size of its blobs.</summary>
     internal static ValueTask<GatewayObjectStorage> OpenAsync(
         string path,
         bool mayRemove,

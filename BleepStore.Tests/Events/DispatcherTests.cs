@@ -358,6 +358,8 @@ public sealed class DispatcherTests : IAsyncDisposable
 
         public void Displaced(int events) => Told.Enqueue("displaced");
 
+        public void Unroutable(string target, string reason, int discarded) { }
+
         public void Failed(string target, Exception exception) => Told.Enqueue($"failed: {exception}");
     }
 }

@@ -2,6 +2,7 @@ using System.Net;
 using BleepStore.Maintenance.Tiering;
 using BleepStore.Storage;
 using BleepStore.Storage.Aws;
+using BleepStore.Storage.Gateways;
 using BleepStore.Tests.Maintenance.Ownership;
 using BleepStore.Tests.Storage.Gateways;
 using BleepStore.Tests.Support.Processes;
@@ -51,7 +52,7 @@ public sealed class SharedTierTests : IAsyncLifetime
         foreach (
             var command in (string[][])
                 [
-                    ["fsck", "--online", "--tiers"],
+                    ["check", "--online", "--tiers"],
                     ["backup", clone.Backups],
                     ["tier", "recall", "cold"],
                 ]
@@ -118,7 +119,7 @@ public sealed class SharedTierTests : IAsyncLifetime
             _provider.AccessKey,
             _provider.SecretKey
         ).Connect(TestTimeout.Limit, retries: 0, true);
-        await using var storage = await S3ObjectStorage.OpenAsync(client, "blobs", "", TimeProvider.System, Token);
+        await using var storage = await GatewayObjectStorage.OpenAsync(new S3BlobProvider(client, "blobs", ""), Token);
         _quota.Error = (503, "SlowDown");
         _quota.Fill(excess: 1);
 

@@ -1,6 +1,7 @@
 using BleepStore.Emulators;
 using BleepStore.Storage;
 using BleepStore.Storage.Azure;
+using BleepStore.Storage.Gateways;
 using BleepStore.Tests.Storage.Gateways;
 
 namespace BleepStore.Tests.Storage.CloudCredentials;
@@ -19,7 +20,7 @@ public sealed class EmulatorAuthenticationTests
             .Replace("AccountKey=E", "AccountKey=X", StringComparison.Ordinal);
 
         var failure = await Should.ThrowAsync<StorageUnavailableException>(async () =>
-            await AzureObjectStorage.OpenAsync(connection, AzureServer.Container, "", TimeProvider.System, Token)
+            await GatewayObjectStorage.OpenAsync(AzureObjectStorage.Connect(connection, AzureServer.Container, ""), Token)
         );
 
         failure.Message.ShouldContain("AuthenticationFailed");

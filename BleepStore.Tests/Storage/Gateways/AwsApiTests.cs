@@ -1,5 +1,6 @@
 using BleepStore.Storage;
 using BleepStore.Storage.Aws;
+using BleepStore.Storage.Gateways;
 using BleepStore.Tests.Maintenance.Background;
 using BleepStore.Tests.S3.Encryption;
 using BleepStore.Tests.S3.Operations;
@@ -23,13 +24,7 @@ public sealed class AwsApiHost() : ApiHost(TestEngines.Memory)
         _upstream = await S3TestHost.StartAsync();
         var client = _upstream.Client();
         await client.PutBucketAsync("blobs", TestContext.Current.CancellationToken);
-        var storage = await S3ObjectStorage.OpenAsync(
-            client,
-            "blobs",
-            "store/",
-            TimeProvider.System,
-            CancellationToken.None
-        );
+        var storage = await GatewayObjectStorage.OpenAsync(new S3BlobProvider(client, "blobs", "store/"), CancellationToken.None);
         await storage.ClaimAsync(new string('a', 32), 1, CancellationToken.None);
         return storage;
     }

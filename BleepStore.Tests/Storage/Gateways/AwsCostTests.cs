@@ -3,6 +3,7 @@ using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Storage.Aws;
+using BleepStore.Storage.Gateways;
 using BleepStore.Tests.Support.Processes;
 using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
@@ -23,7 +24,7 @@ public sealed class AwsCostTests
         await using var upstream = await S3TestHost.StartAsync();
         var provider = upstream.Client();
         await provider.PutBucketAsync("blobs", Token);
-        await using var storage = await S3ObjectStorage.OpenAsync(provider, "blobs", "", TimeProvider.System, Token);
+        await using var storage = await GatewayObjectStorage.OpenAsync(new S3BlobProvider(provider, "blobs", ""), Token);
         await storage.ClaimAsync(new string('a', 32), 1, Token);
         await using var host = await S3TestHost.StartAsync(configure: services =>
             services.AddSingleton<BleepStore.Storage.IObjectStorage>(storage)

@@ -137,7 +137,7 @@ public sealed class SqliteStorageTests : ObjectStorageContract
             ["BLEEPSTORE__STORAGE__SQLITE__PATH"] = path,
             ["BLEEPSTORE__METADATA__SQLITE__PATH"] = Path.Combine(server.DataDirectory, "metadata.db"),
         };
-        (await CommandLineApp.RunAsync(["fsck", "--deep"], environment, output, errors)).ShouldBe(
+        (await CommandLineApp.RunAsync(["check", "--deep"], environment, output, errors)).ShouldBe(
             ExitCodes.Success,
             output.ToString() + errors
         );
@@ -166,7 +166,7 @@ public sealed class SqliteStorageTests : ObjectStorageContract
     }
 
     private ValueTask<GatewayObjectStorage> OpenAsync() =>
-        SqliteObjectStorage.OpenAsync(Database, mayRemove: true, TimeProvider.System, Token);
+        SqliteObjectStorage.OpenAsync(Database, mayRemove: true, maxSizeBytes: null, TimeProvider.System, Token);
 
     private long Count(string sql)
     {

@@ -2,6 +2,7 @@ using BleepStore.Emulators;
 using BleepStore.Storage;
 using BleepStore.Storage.Aws;
 using BleepStore.Storage.Azure;
+using BleepStore.Storage.Gateways;
 using BleepStore.Storage.Gcp;
 using BleepStore.Storage.Sqlite;
 using BleepStore.Tests.Storage.Gateways;
@@ -26,7 +27,7 @@ public sealed class AwsTestStorage : ITestStorage
         var client = _upstream.Client();
         await client.PutBucketAsync("blobs", CancellationToken.None);
         return await Claim.ByAsync(
-            await S3ObjectStorage.OpenAsync(client, "blobs", "store/", TimeProvider.System, CancellationToken.None)
+            await GatewayObjectStorage.OpenAsync(new S3BlobProvider(client, "blobs", "store/"), CancellationToken.None)
         );
     }
 
@@ -40,12 +41,7 @@ public sealed class SqliteTestStorage : ITestStorage
 
     async Task<IObjectStorage> ITestStorage.OpenAsync() =>
         await Claim.ByAsync(
-            await SqliteObjectStorage.OpenAsync(
-                _directory.Join("blobs.db"),
-                mayRemove: true,
-                TimeProvider.System,
-                CancellationToken.None
-            )
+            await SqliteObjectStorage.OpenAsync(_directory.Join("blobs.db"), mayRemove: true, maxSizeBytes: null, TimeProvider.System, CancellationToken.None)
         );
 
     public ValueTask DisposeAsync()
@@ -65,13 +61,7 @@ public sealed class AzureTestStorage : ITestStorage
         await _azurite.InitializeAsync();
         _azurite.Require();
         return await Claim.ByAsync(
-            await AzureObjectStorage.OpenAsync(
-                _azurite.ConnectionString,
-                _azurite.Container,
-                "store/",
-                TimeProvider.System,
-                CancellationToken.None
-            )
+            await GatewayObjectStorage.OpenAsync(AzureObjectStorage.Connect(_azurite.ConnectionString, _azurite.Container, "store/"), CancellationToken.None)
         );
     }
 
@@ -87,14 +77,7 @@ public sealed class GcpTestStorage : ITestStorage
     {
         await _server.InitializeAsync();
         return await Claim.ByAsync(
-            await GcsObjectStorage.OpenAsync(
-                credentialsFile: null,
-                _server.Endpoint.ToString(),
-                GcsServer.Bucket,
-                "store/",
-                TimeProvider.System,
-                CancellationToken.None
-            )
+            await GatewayObjectStorage.OpenAsync(GcsObjectStorage.Connect(credentialsFile: null, _server.Endpoint.ToString(), GcsServer.Bucket, "store/"), CancellationToken.None)
         );
     }
 
