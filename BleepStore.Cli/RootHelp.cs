@@ -17,9 +17,6 @@ internal static class RootHelp
         ("Tools", ["dev", "completion"]),
     ];
 
-    /// <summary>Commands that still work and have their own help pages, but that <c>check</c> has replaced.</summary>
-    public static readonly string[] Replaced = ["fsck", "scrub"];
-
     public static string Describe(Command root)
     {
         var text = new StringBuilder();

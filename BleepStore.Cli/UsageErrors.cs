@@ -23,6 +23,8 @@ internal static class UsageErrors
         ("status", "show"),
         ("start", "serve"),
         ("run", "serve"),
+        ("fsck", "check"),
+        ("scrub", "check --deep"),
         ("help", "--help"),
         ("version", "--version"),
     ];
@@ -250,7 +252,7 @@ internal static class UsageErrors
         return Synonyms
             .Where(synonym => synonym.Typed == word)
             .Select(synonym => synonym.Meant)
-            .FirstOrDefault(names.Contains)
+            .FirstOrDefault(meant => names.Contains(meant.Split(' ')[0], StringComparer.Ordinal))
             ?? NearestName.Find(word, names)
             ?? (
                 stem.Length >= 3
@@ -263,7 +265,7 @@ internal static class UsageErrors
     private static string Format(string? suggestion) => suggestion is null ? "." : $"; did you mean {suggestion}?";
 
     private static string ListCommands(Command command) =>
-        $"Available commands: {string.Join(", ", command.Subcommands.Select(subcommand => subcommand.Name).Except(RootHelp.Replaced))}";
+        $"Available commands: {string.Join(", ", command.Subcommands.Select(subcommand => subcommand.Name))}";
 
     private static IEnumerable<string> Path(SymbolResult? result) =>
         result is CommandResult command

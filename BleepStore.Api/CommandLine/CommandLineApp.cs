@@ -109,7 +109,7 @@ internal static class CommandLineApp
             new TraceCommand(cli).Create(),
             new RestartCommand(cli).Create(),
             new ConfigCommand(cli).Create(),
-            .. new CheckCommands(cli).All,
+            new CheckCommands(cli).Create(),
             .. new AdminCommands(cli).All,
             new PolicyCommands(cli).Create(),
             new LdapCommands(cli).Create(),

@@ -9,7 +9,7 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Cli.Checks;
 
-/// <summary>The <c>check</c> command, and its older spellings <c>fsck</c> and <c>scrub</c>. Chooses between the running server and the files.</summary>
+/// <summary>The <c>check</c> command. Chooses between the running server and the files.</summary>
 internal sealed class CheckCommands(CommandBuilder cli)
 {
     private readonly CommonOptions _common = new();
@@ -25,37 +25,21 @@ internal sealed class CheckCommands(CommandBuilder cli)
         Description = "Run the check only on a running server. --url implies this option",
     };
 
-    public IEnumerable<Command> All =>
-        [
-            Create(
-                CheckPlan.Check,
-                "Verify the metadata and the object data. Uses the running server if there is one, and covers every node. "
-                    + "Exits 5 if it finds damage, and 1 if it had to skip something."
-            ),
-            Create(
-                CheckPlan.FsckName,
-                "Older spelling of 'check'. It needs --online for a running server, and exits 0 even if it skipped something."
-            ),
-            Create(
-                CheckPlan.ScrubName,
-                "Older spelling of 'check --deep'. It only reads the object data of one node, and needs --online for a running server."
-            ),
-        ];
-
-    private static bool IsInUse(CommandException error) =>
-        error.InnerException is StoreLockedException or MetadataUnavailableException { InnerException: IOException };
-
-    private Command Create(string name, string description)
+    public Command Create()
     {
         var command = cli.Create(
-            name,
-            description,
-            [.. _common.All, .. _options.List(name), _json, _online, cli.AdminUrl],
-            (parsed, token) => RunAsync(_options.Read(name, parsed), parsed, token)
+            CheckPlan.Name,
+            "Verify the metadata and the object data. Uses the running server if there is one, and covers every node. "
+                + "Exits 5 if it finds damage, and 1 if it had to skip something.",
+            [.. _common.All, .. _options.All, _json, _online, cli.AdminUrl],
+            (parsed, token) => RunAsync(_options.Read(parsed), parsed, token)
         );
         _common.AddDirectoryArgument(command);
         return command;
     }
+
+    private static bool IsInUse(CommandException error) =>
+        error.InnerException is StoreLockedException or MetadataUnavailableException { InnerException: IOException };
 
     private async Task<int> RunAsync(CheckPlan plan, ParseResult parsed, CancellationToken cancellationToken)
     {
@@ -66,11 +50,6 @@ internal sealed class CheckCommands(CommandBuilder cli)
         using var signals = new StopSignals(cancellationToken);
         var result = new CheckResult(plan, new CheckReport(cli.Output, cli.Errors, parsed.GetValue(_json)));
         var offline = new OfflineCheck(cli, plan, result);
-        if (!isOnline && !plan.IsComplete)
-        {
-            return await offline.RunAsync(CommonOptions.Load(file, cli.Environment, flags, cli.Errors), signals.Stop);
-        }
-
         var online = new OnlineCheck(cli, plan, result);
         var target = await ServerTarget.FindAsync(file, flags, url, cli.Environment, cli.Errors, cancellationToken);
         if (isOnline || target.Local is not null)

@@ -27,7 +27,7 @@ internal sealed class CheckResult(CheckPlan plan, CheckReport report)
                 return;
             }
 
-            if (plan is { IsComplete: true, IsDeep: true } && _shown.Count < MaxRememberedFindings)
+            if (plan.IsDeep && _shown.Count < MaxRememberedFindings)
             {
                 _shown.Add(finding);
             }
@@ -58,15 +58,9 @@ internal sealed class CheckResult(CheckPlan plan, CheckReport report)
     /// <param name="isInterrupted">True if a signal may have kept a pass from starting.</param>
     public int Finish(bool isInterrupted)
     {
-        if (!plan.IsComplete)
-        {
-            report.ShowSummary(_passes[0]);
-            return ExitCodeOf(_passes[0]);
-        }
-
         var whole = Combine(isInterrupted);
         report.ShowSummary(whole);
-        if (_passes.Exists(pass => ExitCodeOf(pass) == ExitCodes.DamageFound))
+        if (_passes.Exists(HasDamage))
         {
             return ExitCodes.DamageFound;
         }
@@ -80,16 +74,9 @@ internal sealed class CheckResult(CheckPlan plan, CheckReport report)
     }
 
     // An outage says nothing about the data, so it is no damage.
-    private static int ExitCodeOf(CheckRun run) =>
-        run.State switch
-        {
-            _ when run.GetTotals().Damaged > 0 => ExitCodes.DamageFound,
-            CheckState.Failed => run.LacksOnlyTiers || run.IsStorageUnavailable
-                ? ExitCodes.Failure
-                : ExitCodes.DamageFound,
-            CheckState.Stopped => ExitCodes.Interrupted,
-            _ => ExitCodes.Success,
-        };
+    private static bool HasDamage(CheckRun run) =>
+        run.GetTotals().Damaged > 0
+        || run is { State: CheckState.Failed, LacksOnlyTiers: false, IsStorageUnavailable: false };
 
     private CheckRun Combine(bool isInterrupted)
     {
@@ -104,7 +91,7 @@ internal sealed class CheckResult(CheckPlan plan, CheckReport report)
             totals.Sum(total => total.Skipped)
         );
         var now = TimeProvider.System.GetUtcNow();
-        var whole = new CheckRun(plan.Name, now);
+        var whole = new CheckRun(CheckPlan.Name, now);
         whole.ApplyRemoteStatus(phase: "", progress: null, sum);
         foreach (var gap in _gaps.Concat(Collect(pass => pass.Limitation)).Distinct(StringComparer.Ordinal))
         {
@@ -135,5 +122,5 @@ internal sealed class CheckResult(CheckPlan plan, CheckReport report)
     private IEnumerable<string> Collect(Func<CheckRun, string?> read) =>
         _passes
             .Where(pass => read(pass) is not null)
-            .Select(pass => pass.Name == plan.Name ? read(pass)! : $"{pass.Name}: {read(pass)}");
+            .Select(pass => pass.Name == CheckPlan.Name ? read(pass)! : $"{pass.Name}: {read(pass)}");
 }

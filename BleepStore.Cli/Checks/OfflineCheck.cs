@@ -23,7 +23,7 @@ internal sealed class OfflineCheck(CommandBuilder cli, CheckPlan plan, CheckResu
     private readonly TimeProvider _time = TimeProvider.System;
 
     /// <summary>A deep comparison reads all data too, but only a scrub can limit its rate and verify the objects' checksums.</summary>
-    private bool NeedsScrub => !plan.ComparesMetadata || plan.Scrub.BytesPerSecond > 0 || plan.Scrub.WithChecksums;
+    private bool NeedsScrub => plan.Scrub.BytesPerSecond > 0 || plan.Scrub.WithChecksums;
 
     public async Task<int> RunAsync(BleepStoreOptions options, CancellationToken stop)
     {
@@ -94,16 +94,12 @@ internal sealed class OfflineCheck(CommandBuilder cli, CheckPlan plan, CheckResu
             await AddPassAsync(isScrub: true);
         }
 
-        if (plan.ComparesMetadata)
-        {
-            await AddPassAsync(isScrub: false);
-        }
-
+        await AddPassAsync(isScrub: false);
         return result.Finish(isInterrupted: false);
 
         async Task AddPassAsync(bool isScrub)
         {
-            var run = new CheckRun(plan.Name, _time.GetUtcNow(), result.Show);
+            var run = new CheckRun(CheckPlan.Name, _time.GetUtcNow(), result.Show);
             run.AddLimitation(store.Limitation);
             var readsAll = NeedsScrub ? isScrub : plan.IsDeep;
             var snapshots =
@@ -115,8 +111,8 @@ internal sealed class OfflineCheck(CommandBuilder cli, CheckPlan plan, CheckResu
                 await RunPassAsync(isScrub, store, snapshots, keys, run, stop);
             }
 
-            // A limitation fails a complete check, so it counts there only if an object needed the key.
-            if (keys is null && (run.LackedKey || !plan.IsComplete))
+            // A limitation fails the check, so it counts only if an object needed the key.
+            if (keys is null && run.LackedKey)
             {
                 run.AddLimitation(NoRootKey);
             }
@@ -140,7 +136,7 @@ internal sealed class OfflineCheck(CommandBuilder cli, CheckPlan plan, CheckResu
             var reader = new ObjectReader(store.Metadata, store.Storage, keys);
             var readers = new ReaderRegistry();
             var offlineDisks = FindOfflineDisks(store.Storage.Primary() as PoolObjectStorage);
-            var isNamed = plan.IsComplete && offlineDisks is not null;
+            var isNamed = offlineDisks is not null;
             if (isScrub)
             {
                 var scrubber = new Scrubber(

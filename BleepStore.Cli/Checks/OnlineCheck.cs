@@ -22,20 +22,7 @@ internal sealed class OnlineCheck(CommandBuilder cli, CheckPlan plan, CheckResul
             throw new ConfigurationException("--repair needs a stopped server. Stop the server, or omit --repair.");
         }
 
-        if (plan is { Name: CheckPlan.FsckName, IsDeep: true })
-        {
-            throw new ConfigurationException(
-                "'fsck --deep' needs a stopped server. To read all data online, run 'bleepstore check --deep'."
-            );
-        }
-
         using var client = await target.ConnectAsync(TextWriter.Null, stop);
-        if (!plan.IsComplete)
-        {
-            await (plan.ComparesMetadata ? CompareAsync(client, stop) : ScrubAsync(client, node: null, stop));
-            return result.Finish(isInterrupted: false);
-        }
-
         var scope = await ReadScopeAsync(client, stop);
         await cli.Errors.WriteLineAsync($"check: using the running server at {client.Server}");
         if (plan.IsDeep)
@@ -121,7 +108,7 @@ internal sealed class OnlineCheck(CommandBuilder cli, CheckPlan plan, CheckResul
             .StartFsck.Call()
             .With("tiers", plan.Scrub.ReadsTiers)
             .With(NodeScrubs.OmitOffline, OmitsOffline);
-        return RunPassAsync(client, Fsck(start) with { Name = plan.Name }, stop);
+        return RunPassAsync(client, Fsck(start) with { Name = CheckPlan.Name }, stop);
     }
 
     private async Task RunPassAsync<T>(AdminClient client, RemoteJob<T> job, CancellationToken stop) =>
@@ -162,7 +149,7 @@ internal sealed class OnlineCheck(CommandBuilder cli, CheckPlan plan, CheckResul
             view => view.Scrub
         )
         {
-            Name = node is null ? plan.Name : $"node {node}",
+            Name = node is null ? CheckPlan.Name : $"node {node}",
             Node = node,
         };
         await RunPassAsync(client, job, stop);

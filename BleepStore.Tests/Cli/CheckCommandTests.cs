@@ -78,7 +78,20 @@ public sealed class CheckCommandTests : IDisposable
 
         outcome.ExitCode.ShouldBe(isEncrypted ? ExitCodes.Failure : ExitCodes.Success);
         outcome.Summary.ContainsKey("limitation").ShouldBe(isEncrypted);
-        (await _bed.CheckAsync("fsck")).ShouldBeClean();
+    }
+
+    [Theory]
+    [InlineData("fsck", "did you mean check?")]
+    [InlineData("fsck /srv/data --repair", "did you mean check?")]
+    [InlineData("scrub --online", "did you mean check --deep?")]
+    public async Task The_names_that_other_tools_use_fail_and_point_to_check(string line, string advice)
+    {
+        var words = line.Split(' ');
+
+        var (exitCode, _, errors) = await _bed.RunAsync(words[0], words[1..]);
+
+        exitCode.ShouldBe(ExitCodes.Usage);
+        errors.ShouldContain(advice);
     }
 
     [Fact]

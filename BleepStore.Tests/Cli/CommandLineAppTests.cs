@@ -14,7 +14,7 @@ public sealed class CommandLineAppTests
     [InlineData("--port", "1", "--port", "2")]
     [InlineData("serve", "--prot")]
     [InlineData("serve", "--prot", "9000")]
-    [InlineData("fsck", "/a", "--data", "/b")]
+    [InlineData("check", "/a", "--data", "/b")]
     public async Task An_invalid_command_line_prints_one_line_and_exits_2(params string[] arguments)
     {
         var (exitCode, output, errors) = await RunAsync(arguments);
@@ -56,9 +56,9 @@ public sealed class CommandLineAppTests
     }
 
     [Theory]
-    [InlineData("fsck", "/nowhere/at-all")]
-    [InlineData("scrub", "--data", "/nowhere/at-all")]
-    [InlineData("--checkout", "/elsewhere", "fsck", "/nowhere/at-all")]
+    [InlineData("check", "/nowhere/at-all")]
+    [InlineData("check", "--deep", "--data", "/nowhere/at-all")]
+    [InlineData("--checkout", "/elsewhere", "check", "/nowhere/at-all")]
     public async Task The_data_folder_is_one_argument(params string[] arguments)
     {
         // On Windows, a full path starts with a drive.
@@ -229,9 +229,8 @@ public sealed class CommandLineAppTests
             .Select(line => line.Split(' ')[2])
             .Where(names.Contains)
             .ToList();
-        listed.ShouldBe(names.Except(["fsck", "scrub"]), ignoreOrder: true);
+        listed.ShouldBe(names, ignoreOrder: true);
         listed.Take(3).ShouldBe(["serve", "status", "check"]);
-        (await RunAsync("fsck", "--help")).Output.ShouldContain("--repair");
     }
 
     private static async Task<(int ExitCode, string Output, string Errors)> RunAsync(params string[] arguments)

@@ -112,14 +112,14 @@ public sealed class EverydayCommandTests
             );
             (await RunAsync(server, "health", url)).ExitCode.ShouldBe(0);
             (await RunAsync(server, "health --table", url)).Output.ShouldMatch("^status +ok\n");
-            (await RunAsync(server, "fsck", url)).Output.ShouldContain("no damage found");
+            (await RunAsync(server, "check", url)).Output.ShouldContain("no damage found");
         }
 
-        (await RunAsync(server, "scrub --online --rate 100Mb")).ShouldSatisfyAllConditions(
+        (await RunAsync(server, "check --deep --online --rate 100Mb")).ShouldSatisfyAllConditions(
             result => result.Output.ShouldContain("no damage found"),
             result => result.Errors.ShouldContain("100Mb is 800 megabits per second")
         );
-        (await RunAsync(server, "fsck --repair")).ExitCode.ShouldBe(2);
+        (await RunAsync(server, "check --repair")).ExitCode.ShouldBe(2);
     }
 
     [Fact]
@@ -232,7 +232,7 @@ public sealed class EverydayCommandTests
             ["backup", "prune", backup, "--keep", "1"],
             ["backup", "verify", backup, "--repair"],
             ["restore", backup, "--data", empty],
-            ["fsck", data, "--repair"],
+            ["check", data, "--repair"],
             ["storage", "claim", "--offline", "--data", data],
             ["meta", "import", "export.json", "--data", data],
             ["disk", "restore-metadata", data],
@@ -246,7 +246,7 @@ public sealed class EverydayCommandTests
             );
         }
 
-        (await RunAsync(["fsck", data], [])).ExitCode.ShouldBe(0);
+        (await RunAsync(["check", data], [])).ExitCode.ShouldBe(0);
         (await RunAsync(["backup", "verify", backup], [])).ExitCode.ShouldBe(0);
         (
             await ToolProcess.RunSuccessfullyAsync(new ToolCommand("find", home.Path, "-user", "root"), Token)

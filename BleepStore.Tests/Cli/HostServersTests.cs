@@ -99,7 +99,7 @@ public sealed class HostServersTests : IAsyncLifetime
     {
         For("user create ann").FindDefault().ShouldBeNull();
         await using var errors = new StringWriter();
-        await CommandLineApp.RunAsync(["fsck"], _variables, TextWriter.Null, errors);
+        await CommandLineApp.RunAsync(["check", "--repair"], _variables, TextWriter.Null, errors);
         errors.ToString().ShouldContain($"add --data '{_record.StorePath}'");
 
         await using var second = RuntimeFiles.Create(Runtime, _record with { ConfigurationFile = "/etc/b.yaml" });

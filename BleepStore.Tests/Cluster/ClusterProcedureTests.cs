@@ -60,7 +60,7 @@ public sealed class ClusterProcedureTests : IAsyncDisposable
         }
 
         await Node.StopAsync();
-        await Node.RunSuccessfullyAsync("fsck");
+        await Node.RunSuccessfullyAsync("check");
     }
 
     [Theory]

@@ -196,8 +196,8 @@ public sealed class UnreadableDiskTests
         await RunAsync("chmod", "000", pool.Disks[0]);
         try
         {
-            await ShouldFailAsync("fsck");
-            await ShouldFailAsync("fsck", "--repair");
+            await ShouldFailAsync("check");
+            await ShouldFailAsync("check", "--repair");
         }
         finally
         {

@@ -249,7 +249,7 @@ public sealed class MinioStartupTests : IDisposable
     [Theory]
     [InlineData("server")]
     [InlineData("serve")]
-    [InlineData("fsck")]
+    [InlineData("check")]
     [InlineData("meta", "import", "export.jsonl", "--data")]
     public async Task MinIOs_data_directory_is_recognized_and_left_unchanged(params string[] command)
     {

@@ -222,9 +222,9 @@ public sealed class DiskCommandTests
         TestFiles.Move(database + ".away", database);
         await store.StopAsync(isClean: true);
 
-        await store.RunAsync(ExitCodes.Success, "fsck");
+        await store.RunAsync(ExitCodes.Success, "check");
         store.Unmount(store.Disks[0]);
-        foreach (var command in new[] { "fsck", "scrub" })
+        foreach (var command in (string[][])[["check"], ["check", "--deep", "--checksums"]])
         {
             (await store.RunAsync(ExitCodes.DamageFound, command)).ShouldMatch(
                 $"(?s)offline disks {store.Disks[0]}.*incomplete"

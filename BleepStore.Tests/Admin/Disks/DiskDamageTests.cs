@@ -88,7 +88,7 @@ public sealed class DiskDamageTests
         store.Unmount(store.Disks[0]);
         await store.StartAsync();
 
-        var output = await store.RunAsync(ExitCodes.Failure, "scrub", "--online");
+        var output = await store.RunAsync(ExitCodes.Failure, "check", "--deep", "--online");
 
         output.ShouldContain(store.Disks[0]);
         output.ShouldContain("incomplete");

@@ -78,9 +78,9 @@ public sealed class ProvenStatusTests
         await store.PutAsync("packed", 20_000);
         await store.PutAsync("large", 300_000);
         await store.StopAsync(isClean: false);
-        await store.RunAsync(ExitCodes.Success, "fsck");
+        await store.RunAsync(ExitCodes.Success, "check");
         File.Delete(ShardFilesOf(store.Disks[0])[0]);
-        (await store.RunAsync(ExitCodes.DamageFound, "fsck")).ShouldMatch(
+        (await store.RunAsync(ExitCodes.DamageFound, "check")).ShouldMatch(
             "(?s)shard-damaged.*1 shard was corrupt or missing.*: 1 damaged"
         );
 

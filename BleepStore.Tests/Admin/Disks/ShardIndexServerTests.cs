@@ -48,8 +48,8 @@ public sealed class ShardIndexServerTests
         ).ShouldBeTrue();
         await store.StopAsync(isClean: true);
 
-        (await store.RunAsync(ExitCodes.DamageFound, "fsck")).ShouldMatch("(?s)index-missing.*large");
-        (await store.RunAsync(ExitCodes.Success, "fsck", "--repair")).ShouldContain("index-missing");
-        (await store.RunAsync(ExitCodes.Success, "fsck")).ShouldNotContain("index-missing");
+        (await store.RunAsync(ExitCodes.DamageFound, "check")).ShouldMatch("(?s)index-missing.*large");
+        (await store.RunAsync(ExitCodes.Success, "check", "--repair")).ShouldContain("index-missing");
+        (await store.RunAsync(ExitCodes.Success, "check")).ShouldNotContain("index-missing");
     }
 }

@@ -48,7 +48,7 @@ public sealed class SurplusShardTests
             $@"{blob.Id}.*""state"":""quarantined"""
         );
         await store.StopAsync(isClean: true);
-        (await store.RunAsync(ExitCodes.Success, "fsck")).ShouldMatch($"blob-orphan.*{blob.Id}");
+        (await store.RunAsync(ExitCodes.Success, "check")).ShouldMatch($"blob-orphan.*{blob.Id}");
 
         store.Settings["storage.orphan_quarantine"] = "0";
         await store.StartAsync();

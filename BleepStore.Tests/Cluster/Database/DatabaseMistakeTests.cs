@@ -127,8 +127,8 @@ public sealed class DatabaseMistakeTests
         foreach (
             var command in (string[][])
                 [
-                    ["fsck"],
-                    ["scrub"],
+                    ["check"],
+                    ["check", "--deep", "--checksums"],
                     ["backup", cluster.Scratch],
                 ]
         )

@@ -102,7 +102,7 @@ public sealed class RunningImageTests(ReleaseBuild release, PodmanHost host) : I
         await ShouldReadAsync(ComposeCredentials, Published + "/photos/b");
 
         await host.RunAsync([.. compose, "stop"]);
-        await host.RunAsync([.. compose, "run", "--rm", "bleepstore", "fsck", "--deep"]);
+        await host.RunAsync([.. compose, "run", "--rm", "bleepstore", "check", "--deep"]);
     }
 
     [Fact]

@@ -58,7 +58,7 @@ public sealed class ToolTests
         var (backups, restored) = (Path.Combine(home.Path, "backups"), Path.Combine(home.Path, "restored"));
         await RunAsync("backup", backups, "--with-root-key", "--url", server.AdminUrl.ToString());
         (await server.StopAsync(Token)).ShouldBe(0);
-        await RunAsync("fsck", "--deep", server.DataDirectory);
+        await RunAsync("check", "--deep", server.DataDirectory);
 
         await RunAsync("restore", backups, "--data", restored);
         await using var second = await ServerProcess.StartAsync(

@@ -58,7 +58,7 @@ public sealed class WindowsTests(WinePrefix wine) : IClassFixture<WinePrefix>, I
         await ShouldHaveAsync(again, @"CON/a:b\c?.", Large);
 
         await StopAsync(server);
-        await RunAsync("scrub");
+        await RunAsync("check", "--deep");
     }
 
     [Fact]
@@ -139,7 +139,7 @@ public sealed class WindowsTests(WinePrefix wine) : IClassFixture<WinePrefix>, I
         await server.RestartAsync(Token);
         await ShouldHaveObjectsAsync(server);
         await StopAsync(server, checksLog: false);
-        await RunAsync("scrub");
+        await RunAsync("check", "--deep");
     }
 
     [Fact]
@@ -187,7 +187,7 @@ public sealed class WindowsTests(WinePrefix wine) : IClassFixture<WinePrefix>, I
         ReadServiceLog().ShouldContain("Stopped the server");
         ShouldHaveNoFileErrors(ReadServiceLog());
         File.Exists(_directory.Join("data", "metadata.db")).ShouldBeTrue();
-        await RunAsync("fsck");
+        await RunAsync("check");
         await ControlAsync("delete", "bleepstore");
     }
 

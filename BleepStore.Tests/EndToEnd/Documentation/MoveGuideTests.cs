@@ -122,7 +122,7 @@ public sealed class MoveGuideTests : IAsyncLifetime
         (await _store.GetHealthAsync()).ShouldBe("ok");
         await _store.RunMaintenanceAsync();
         await _store.RunSuccessfullyAsync("status");
-        await _store.RunSuccessfullyAsync("fsck", "--online");
+        await _store.RunSuccessfullyAsync("check", "--online");
         await _bucket.ShouldBeIntactAsync("STANDARD");
         await _store.RunSuccessfullyAsync("backup", Backups, "--keep", "1");
         (await DescribeProviderAsync()).ShouldBe(before);

@@ -87,11 +87,11 @@ public sealed class FormatTests
         }
 
         // Offline commands find the disks without the setting.
-        await FormatFixture.RunAsync(fixture.GetSettings(), "scrub");
+        await FormatFixture.RunAsync(fixture.GetSettings(), "check", "--deep");
         Directory.Delete(fixture.Join("objects"), recursive: true);
 
         // The check fails because a disk is offline. Its last line would count the damaged objects if there were any.
-        (await FormatFixture.RunAsync(ExitCodes.DamageFound, fixture.GetSettings(), "fsck", "--deep")).ShouldMatch(
+        (await FormatFixture.RunAsync(ExitCodes.DamageFound, fixture.GetSettings(), "check", "--deep")).ShouldMatch(
             @"(?s)offline disks.* read: incomplete"
         );
     }

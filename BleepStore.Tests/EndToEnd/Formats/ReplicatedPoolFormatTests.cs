@@ -154,7 +154,7 @@ public sealed class ReplicatedPoolFormatTests
         await TestTimeout.UntilAsync(async () => await GetStatusAsync(server) is { Pending: 0, IsCounted: true });
         (await ListAsync(standby)).ShouldBe(await ListAsync(server));
         await RunAsync(server, "replication", "verify", Bucket, "--read-data");
-        await RunAsync(server, "scrub", "--online", "--tiers");
+        await RunAsync(server, "check", "--deep", "--online", "--tiers");
 
         int CountTierBlobs() =>
             Directory.GetDirectories(fixture.Join("tier"), "??").SelectMany(Directory.GetFiles).Count();

@@ -49,7 +49,7 @@ public sealed class TierFormatTests
         }
 
         await fixture.VerifyUpgradeAsync(settings);
-        await FormatFixture.RunAsync(settings, "fsck", "--deep", "--tiers");
+        await FormatFixture.RunAsync(settings, "check", "--deep", "--tiers");
 
         Directory.Delete(fixture.Join("d2"), recursive: true);
         Directory.Delete(fixture.Join("d5"), recursive: true);
@@ -77,7 +77,7 @@ public sealed class TierFormatTests
             await server.StopAsync(Token);
         }
 
-        await FormatFixture.RunAsync(settings, "fsck", "--deep", "--tiers");
+        await FormatFixture.RunAsync(settings, "check", "--deep", "--tiers");
     }
 
     private static async Task<ImmutableArray<Segment>> GetSegmentsAsync(

@@ -46,7 +46,7 @@ public sealed class TierBackupTests
             );
             await copy.Store.StartAsync();
             await copy.Bucket.ShouldBeIntactAsync("STANDARD");
-            await copy.Store.RunSuccessfullyAsync("fsck", "--online");
+            await copy.Store.RunSuccessfullyAsync("check", "--online");
         }
 
         (
@@ -62,7 +62,7 @@ public sealed class TierBackupTests
         // The original's blobs have the same IDs as the restored ones.
         ((TierOwnership)sameTier.Tier.Guard).Watch.Period = TimeSpan.Zero;
         await sameTier.Store.RunSuccessfullyAsync("storage", "claim", "--tier", "cold");
-        (await sameTier.Store.RunSuccessfullyAsync("fsck", "--online", "--tiers")).ShouldContain(
+        (await sameTier.Store.RunSuccessfullyAsync("check", "--online", "--tiers")).ShouldContain(
             "no damage found, 4 orphaned blobs"
         );
 

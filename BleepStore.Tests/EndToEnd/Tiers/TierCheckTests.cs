@@ -10,6 +10,12 @@ namespace BleepStore.Tests.EndToEnd.Tiers;
 [Part(Parts.Slow)]
 public sealed class TierCheckTests
 {
+    private static readonly string[][] Checks =
+    [
+        ["check"],
+        ["check", "--deep", "--checksums"],
+    ];
+
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
@@ -28,18 +34,18 @@ public sealed class TierCheckTests
         );
         IntegrityFixture.FlipBit(files[1], 100_000);
 
-        foreach (var check in (string[])["fsck", "scrub"])
+        foreach (var check in Checks)
         {
-            (await site.Store.RunSuccessfullyAsync(check)).ShouldContain(
-                "2 objects and parts in tier cold were not read (add --tiers"
-            );
+            var (exitCode, output) = await site.Store.RunAsync(check);
+            exitCode.ShouldBe(ExitCodes.Failure, output);
+            output.ShouldContain("2 objects and parts in tier cold were not read (add --tiers");
         }
 
         foreach (
             var output in (string[])
                 [
-                    await site.FailAsync("scrub", "--tiers"),
-                    await site.FailAsync("fsck", "--tiers", "--deep", "--repair"),
+                    await site.FailAsync("check", "--deep", "--checksums", "--tiers"),
+                    await site.FailAsync("check", "--tiers", "--deep", "--repair"),
                 ]
         )
         {
@@ -48,7 +54,7 @@ public sealed class TierCheckTests
             output.ShouldNotContain("not read");
         }
 
-        (await site.FailAsync("fsck", "--tiers")).ShouldMatch($"blob-orphan: .*{orphan}.* in tier cold");
+        (await site.FailAsync("check", "--tiers")).ShouldMatch($"blob-orphan: .*{orphan}.* in tier cold");
         site.TierFiles.Length.ShouldBe(2);
     }
 
@@ -60,10 +66,10 @@ public sealed class TierCheckTests
         await site.Bucket.PutAsync("b", TieredBucket.Infrequent);
         await site.SetTierDownAsync(isDown: true);
 
-        foreach (var check in (string[])["fsck", "scrub"])
+        foreach (var check in Checks)
         {
-            await site.Store.RunSuccessfullyAsync(check, "--online");
-            var (exitCode, output) = await site.Store.RunAsync(check, "--online", "--tiers");
+            (await site.FailAsync([.. check, "--online"])).ShouldNotContain("was not verified");
+            var (exitCode, output) = await site.Store.RunAsync([.. check, "--online", "--tiers"]);
             exitCode.ShouldBe(ExitCodes.Failure, output);
             output.ShouldContain("The data in tier cold was not verified");
             output.ShouldContain("2 objects and parts in tier cold were not read");
@@ -84,8 +90,8 @@ public sealed class TierCheckTests
         checks.FindProblem().ShouldBeNull();
 
         await site.Store.StopAsync();
-        (await site.Store.RunAsync("fsck", "--tiers")).ExitCode.ShouldBe(ExitCodes.Failure);
-        (await site.Store.RunAsync("scrub", "--tiers")).ExitCode.ShouldBe(ExitCodes.Failure);
+        (await site.Store.RunAsync("check", "--tiers")).ExitCode.ShouldBe(ExitCodes.Failure);
+        (await site.Store.RunAsync("check", "--deep", "--checksums", "--tiers")).ExitCode.ShouldBe(ExitCodes.Failure);
     }
 
     [Fact]
@@ -100,7 +106,7 @@ public sealed class TierCheckTests
         await site.Store.Server.Services.GetRequiredService<IObjectStorage>().DeleteAsync(blob, Token);
         await site.SetTierDownAsync(isDown: true);
 
-        (await site.Store.RunAsync("scrub", "--online", "--tiers")).ExitCode.ShouldBe(ExitCodes.DamageFound);
+        (await site.Store.RunAsync("check", "--deep", "--online", "--tiers")).ExitCode.ShouldBe(ExitCodes.DamageFound);
     }
 
     [Fact]
@@ -120,7 +126,7 @@ public sealed class TierCheckTests
         foreach (
             var output in (string[])
                 [
-                    await site.FailAsync("scrub", "--online", "--tiers"),
+                    await site.FailAsync("check", "--deep", "--online", "--tiers"),
                     await site.FailAsync("backup", site.Join("second")),
                 ]
         )
@@ -143,16 +149,16 @@ public sealed class TierCheckTests
         await site.Store.RunSuccessfullyAsync("backup", site.Backups);
         File.Delete(site.TierFiles.ShouldHaveSingleItem());
         (await site.Bucket.SendAsync("GET", "lost")).Status.ShouldBe(HttpStatusCode.InternalServerError);
-        (await site.FailAsync("scrub", "--online")).ShouldContain("blob-missing: files/lost");
+        (await site.FailAsync("check", "--deep", "--online")).ShouldContain("blob-missing: files/lost");
         await site.Store.StopAsync();
         await site.Store.StartAsync();
         var checks = site.Store.Server.Services.GetRequiredService<IntegrityChecks>();
 
-        (await site.FailAsync("scrub", "--online")).ShouldContain("blob-missing: files/lost");
+        (await site.FailAsync("check", "--deep", "--online")).ShouldContain("blob-missing: files/lost");
         checks.FindProblem().ShouldNotBeNull();
 
         await site.Store.RunSuccessfullyAsync("restore", site.Backups, "--bucket", "files");
-        await site.Store.RunSuccessfullyAsync("scrub", "--online");
+        (await site.FailAsync("check", "--deep", "--online")).ShouldNotContain("blob-missing");
         checks.FindProblem().ShouldBeNull();
         site.TierFiles.ShouldHaveSingleItem();
         await site.Bucket.ShouldBeIntactAsync(TieredBucket.Infrequent);

@@ -50,7 +50,7 @@ internal sealed class TierJourney(TestDeployment[] nodes, TierProvider provider)
         await _servers[^1].RestartAsync(Token);
         await WaitForTierAsync();
         await reader.ShouldBeIntactAsync();
-        await RunAsync("scrub", "--tiers");
+        await RunAsync("check", "--deep", "--tiers");
         await RunAsync("backup", backups.Join("store"));
 
         await RunAsync("tier", "recall", "cold");
@@ -62,7 +62,7 @@ internal sealed class TierJourney(TestDeployment[] nodes, TierProvider provider)
         await StopAsync();
         await StartAsync(tier: []);
         await reader.ShouldBeIntactAsync("STANDARD");
-        (await RunAsync("fsck")).ShouldContain("no damage found");
+        (await RunAsync("check")).ShouldContain("no damage found");
     }
 
     public async ValueTask DisposeAsync()

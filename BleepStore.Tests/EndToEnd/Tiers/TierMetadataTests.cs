@@ -71,11 +71,11 @@ public sealed class TierMetadataTests
 
         await store.RunAsync(0, "disk", "restore-metadata");
 
-        (await store.RunAsync(0, "fsck", "--deep", "--tiers")).ShouldContain("no damage found");
+        (await store.RunAsync(0, "check", "--deep", "--tiers")).ShouldContain("no damage found");
         await store.StartAsync();
         await bucket.PutAsync("new", TieredBucket.Infrequent);
         await bucket.ShouldBeIntactAsync(TieredBucket.Infrequent);
-        (await store.RunAsync(0, "scrub", "--online", "--tiers")).ShouldContain("no damage found");
+        (await store.RunAsync(0, "check", "--deep", "--online", "--tiers")).ShouldContain("no damage found");
     }
 
     [Fact]
@@ -98,7 +98,7 @@ public sealed class TierMetadataTests
         await node.StopAsync();
         await node.RunSuccessfullyAsync("cluster", "to-standalone");
         await RestartAndWriteAsync("single-again", isClustered: false);
-        (await node.RunSuccessfullyAsync("fsck", "--online", "--tiers")).TrimEnd().ShouldEndWith("no damage found");
+        (await node.RunSuccessfullyAsync("check", "--online", "--tiers")).TrimEnd().ShouldEndWith("no damage found");
 
         async Task RestartAndWriteAsync(string key, bool isClustered)
         {

@@ -78,7 +78,7 @@ internal sealed class TieredSite : IAsyncDisposable
 
     /// <summary>Requires that the running server's fsck finds neither damage nor orphans, including in the tier.</summary>
     public async Task ShouldPassFsckAsync() =>
-        (await Store.RunSuccessfullyAsync("fsck", "--online", "--tiers")).TrimEnd().ShouldEndWith("no damage found");
+        (await Store.RunSuccessfullyAsync("check", "--online", "--tiers")).TrimEnd().ShouldEndWith("no damage found");
 
     public async ValueTask DisposeAsync()
     {

@@ -152,7 +152,7 @@ internal sealed class CompressionJourney(string? executable) : IAsyncDisposable
             (await Client.GetAsync(key, Token)).AsSpan().SequenceEqual(content).ShouldBeTrue(key);
         }
 
-        await _site.RunAsync("fsck", "--online");
+        await _site.RunAsync("check", "--online");
     }
 
     private void Empty(string name)

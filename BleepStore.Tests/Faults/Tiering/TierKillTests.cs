@@ -53,7 +53,7 @@ public sealed class TierKillTests
         await site.StartAsync();
         await site.EmptyAsync("warm");
         await VerifyAsync(storageClass: null, primary: 4, warm: 0);
-        await site.RunAsync("fsck", "--online");
+        await site.RunAsync("check", "--online");
 
         async Task WaitForKillAsync() =>
             (await site.Server.WaitForExitAsync(TestTimeout.Limit, Token)).ShouldBe(128 + 9, site.Server.Log.Tail(15));

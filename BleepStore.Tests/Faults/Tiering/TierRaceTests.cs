@@ -112,7 +112,7 @@ public sealed class TierRaceTests : IAsyncDisposable
         await Task.WhenAll(writers.Select(writer => writer.VerifyAsync()));
         await _site.RunAsync("orphans", "purge");
         await _site.Server.StopAsync(Token);
-        await _site.RunAsync("fsck", "--deep");
+        await _site.RunAsync("check", "--deep");
     }
 
     private async Task StartAsync(TestServer provider, Uri endpoint)

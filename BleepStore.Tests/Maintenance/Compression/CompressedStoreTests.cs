@@ -178,7 +178,7 @@ public sealed class CompressedStoreTests : CompressionTest
         var bytes = await File.ReadAllBytesAsync(shard, Token);
         File.Delete(shard);
 
-        await Store.RunAsync("scrub", "--online");
+        await Store.RunAsync("check", "--deep", "--online");
 
         await TestTimeout.UntilAsync(() => File.Exists(shard));
         TestFiles.ReadAllBytes(shard).ShouldBe(bytes);

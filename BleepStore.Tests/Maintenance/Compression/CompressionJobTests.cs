@@ -293,7 +293,7 @@ public sealed class CompressionJobTests : CompressionTest
         await Metadata.ExecuteAsync(new AdjustCompressedBlobs(-1) { Time = Store.Time.GetUtcNow() }, Token);
         await Store.StopAsync();
 
-        (await Store.RunAsync("fsck", "--repair")).Output.ShouldContain("compressed blobs shows 0, but found 1");
+        (await Store.RunAsync("check", "--repair")).Output.ShouldContain("compressed blobs shows 0, but found 1");
 
         await Store.StartAsync();
         (await GetStatusAsync()).Store.Blobs.ShouldBe(1);

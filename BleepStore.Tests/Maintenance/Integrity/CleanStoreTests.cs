@@ -52,16 +52,16 @@ public sealed class CleanStoreTests : IDisposable
 
             await IntegrityFixture.PutAsync(client, "replaced");
         });
-        (await _bed.CheckAsync("fsck")).ShouldBeClean();
-        (await _bed.CheckAsync("fsck", "--deep")).ShouldBeClean();
-        (await _bed.CheckAsync("scrub", "--checksums")).ShouldBeClean();
-        (await _bed.CheckAsync("fsck", "--repair")).ShouldBeClean();
+        (await _bed.CheckAsync("check")).ShouldBeClean();
+        (await _bed.CheckAsync("check", "--deep")).ShouldBeClean();
+        (await _bed.CheckAsync("check", "--deep", "--checksums")).ShouldBeClean();
+        (await _bed.CheckAsync("check", "--repair")).ShouldBeClean();
     }
 
     [Theory]
-    [InlineData("fsck")]
-    [InlineData("fsck --deep")]
-    [InlineData("scrub --checksums")]
+    [InlineData("check")]
+    [InlineData("check --deep")]
+    [InlineData("check --deep --checksums")]
     public async Task A_check_changes_no_file(string command)
     {
         await _bed.ServeAsync(async client =>
@@ -89,17 +89,16 @@ public sealed class CleanStoreTests : IDisposable
         });
         File.Exists(copy.Database + "-wal").ShouldBeTrue();
         var before = copy.Snapshot();
-        (await copy.CheckAsync("fsck")).ShouldBeClean();
-        var scrubbed = await copy.CheckAsync("scrub");
+        (await copy.CheckAsync("check")).ShouldBeClean();
+        var scrubbed = await copy.CheckAsync("check", "--deep");
         scrubbed.ShouldBeClean();
         scrubbed.Summary["records"]!.GetValue<int>().ShouldBe(1);
         copy.Snapshot().ShouldBe(before);
     }
 
     [Theory]
-    [InlineData("fsck")]
-    [InlineData("fsck", "--repair")]
-    [InlineData("scrub")]
+    [InlineData("check")]
+    [InlineData("check", "--repair")]
     public async Task A_store_in_use_is_rejected_with_the_lock_holder_and_a_remedy(
         string command,
         params string[] arguments
@@ -115,8 +114,8 @@ public sealed class CleanStoreTests : IDisposable
     }
 
     [Theory]
-    [InlineData("fsck")]
-    [InlineData("fsck", "--repair")]
+    [InlineData("check")]
+    [InlineData("check", "--repair")]
     public async Task A_check_does_not_create_a_missing_store(string command, params string[] arguments)
     {
         var (exitCode, _, errors) = await _bed.RunAsync(command, arguments);
@@ -126,9 +125,9 @@ public sealed class CleanStoreTests : IDisposable
     }
 
     [Theory]
-    [InlineData("scrub", "--rate", "fast", "bleepstore: --rate = fast: must be a number of bytes per second")]
-    [InlineData("fsck", "--config", "/nowhere.yaml", "bleepstore: --config = /nowhere.yaml: no such file.")]
-    [InlineData("fsck", "--rapair", "", "bleepstore: ")]
+    [InlineData("check", "--rate", "fast", "bleepstore: --rate = fast: must be a number of bytes per second")]
+    [InlineData("check", "--config", "/nowhere.yaml", "bleepstore: --config = /nowhere.yaml: no such file.")]
+    [InlineData("check", "--rapair", "", "bleepstore: ")]
     public async Task An_invalid_command_line_prints_one_line_and_exits_2(
         string command,
         string option,

@@ -1,3 +1,5 @@
+using Amazon.S3;
+using Amazon.S3.Model;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sources;
 using BleepStore.Provisioning.Startup;
@@ -39,19 +41,19 @@ public sealed class DamagedFileTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Regions))]
-    public async Task A_flipped_bit_is_found_by_scrub_and_by_a_deep_fsck(string region, long position)
+    public async Task A_flipped_bit_is_found_by_a_deep_check_with_and_without_a_rate(string region, long position)
     {
         var file = await _bed.ServeOneObjectAsync();
         IntegrityFixture.FlipBit(file, position);
-        foreach (var outcome in new[] { await _bed.CheckAsync("scrub"), await _bed.CheckAsync("fsck", "--deep") })
+        foreach (var outcome in new[] { await _bed.CheckAsync("check", "--deep", "--rate", "1GiB"), await _bed.CheckAsync("check", "--deep") })
         {
             var finding = outcome.ShouldFind("blob-damaged", "a", IntegrityFixture.BlobOf(file));
             finding["bucket"]!.GetValue<string>().ShouldBe(IntegrityFixture.Bucket, region);
         }
 
         IntegrityFixture.FlipBit(file, position);
-        (await _bed.CheckAsync("scrub")).ShouldBeClean();
-        (await _bed.CheckAsync("fsck", "--deep")).ShouldBeClean();
+        (await _bed.CheckAsync("check", "--deep", "--rate", "1GiB")).ShouldBeClean();
+        (await _bed.CheckAsync("check", "--deep")).ShouldBeClean();
     }
 
     [Fact]
@@ -70,12 +72,12 @@ public sealed class DamagedFileTests : IDisposable
             File.Delete(table);
         }
 
-        (await _bed.CheckAsync("fsck", "--deep")).ShouldBeClean();
+        (await _bed.CheckAsync("check", "--deep")).ShouldBeClean();
         Directory.GetFiles(packs, "*.idx").ShouldBeEmpty();
         IntegrityFixture.FlipBit(Directory.GetFiles(packs).ShouldHaveSingleItem(), 30_000);
-        (await _bed.CheckAsync("scrub")).ShouldFind("blob-damaged", "a", _bed.FirstBlobId());
-        (await _bed.CheckAsync("fsck", "--deep")).ShouldFind("blob-damaged", "a", _bed.FirstBlobId());
-        (await _bed.CheckAsync("fsck", "--deep", "--repair")).ShouldFind("blob-damaged", "a", _bed.FirstBlobId());
+        (await _bed.CheckAsync("check", "--deep", "--rate", "1GiB")).ShouldFind("blob-damaged", "a", _bed.FirstBlobId());
+        (await _bed.CheckAsync("check", "--deep")).ShouldFind("blob-damaged", "a", _bed.FirstBlobId());
+        (await _bed.CheckAsync("check", "--deep", "--repair")).ShouldFind("blob-damaged", "a", _bed.FirstBlobId());
     }
 
     [Fact]
@@ -100,7 +102,7 @@ public sealed class DamagedFileTests : IDisposable
 
         await File.WriteAllBytesAsync(Path.Combine(packs, "0000000000000001.pack"), [], Token);
         var before = _bed.Snapshot(packs);
-        (await _bed.CheckAsync("fsck", "--repair")).Kinds.ShouldAllBe(kind => kind == "blob-missing");
+        (await _bed.CheckAsync("check", "--repair")).Kinds.ShouldAllBe(kind => kind == "blob-missing");
         _bed.Snapshot(packs).ShouldBe(before);
 
         // A server's background maintenance does both within milliseconds of startup.
@@ -124,8 +126,8 @@ public sealed class DamagedFileTests : IDisposable
         File.Delete(table);
         // Symbolic links are rejected.
         File.CreateSymbolicLink(table, "/nowhere");
-        (await _bed.CheckAsync("fsck", "--deep")).ShouldBeClean();
-        (await _bed.CheckAsync("fsck", "--repair")).ShouldBeClean();
+        (await _bed.CheckAsync("check", "--deep")).ShouldBeClean();
+        (await _bed.CheckAsync("check", "--repair")).ShouldBeClean();
     }
 
     [Theory]
@@ -141,8 +143,8 @@ public sealed class DamagedFileTests : IDisposable
             stream.SetLength(change is 0 or IntegrityFixture.BlobBytes ? change : stream.Length + change);
         }
 
-        (await _bed.CheckAsync("scrub")).ShouldFind("blob-damaged", "a", IntegrityFixture.BlobOf(file));
-        (await _bed.CheckAsync("fsck")).ShouldFind("blob-damaged", "a", IntegrityFixture.BlobOf(file));
+        (await _bed.CheckAsync("check", "--deep", "--rate", "1GiB")).ShouldFind("blob-damaged", "a", IntegrityFixture.BlobOf(file));
+        (await _bed.CheckAsync("check")).ShouldFind("blob-damaged", "a", IntegrityFixture.BlobOf(file));
     }
 
     [Fact]
@@ -150,10 +152,10 @@ public sealed class DamagedFileTests : IDisposable
     {
         var file = await _bed.ServeOneObjectAsync();
         File.Delete(file);
-        (await _bed.CheckAsync("scrub")).ShouldFind("blob-missing", "a", IntegrityFixture.BlobOf(file));
-        (await _bed.CheckAsync("fsck")).ShouldFind("blob-missing", "a", IntegrityFixture.BlobOf(file));
-        (await _bed.CheckAsync("fsck", "--repair")).ShouldFind("blob-missing", "a", IntegrityFixture.BlobOf(file));
-        (await _bed.CheckAsync("fsck")).ShouldFind("blob-missing", "a", IntegrityFixture.BlobOf(file));
+        (await _bed.CheckAsync("check", "--deep", "--rate", "1GiB")).ShouldFind("blob-missing", "a", IntegrityFixture.BlobOf(file));
+        (await _bed.CheckAsync("check")).ShouldFind("blob-missing", "a", IntegrityFixture.BlobOf(file));
+        (await _bed.CheckAsync("check", "--repair")).ShouldFind("blob-missing", "a", IntegrityFixture.BlobOf(file));
+        (await _bed.CheckAsync("check")).ShouldFind("blob-missing", "a", IntegrityFixture.BlobOf(file));
     }
 
     [Fact]
@@ -162,8 +164,8 @@ public sealed class DamagedFileTests : IDisposable
         var file = await _bed.ServeOneObjectAsync();
         File.Delete(file);
         Directory.CreateDirectory(file);
-        (await _bed.CheckAsync("scrub")).ShouldFind("blob-unreadable", "a", IntegrityFixture.BlobOf(file));
-        (await _bed.CheckAsync("fsck")).ShouldFind("blob-unreadable", "a", IntegrityFixture.BlobOf(file));
+        (await _bed.CheckAsync("check", "--deep", "--rate", "1GiB")).ShouldFind("blob-unreadable", "a", IntegrityFixture.BlobOf(file));
+        (await _bed.CheckAsync("check")).ShouldFind("blob-unreadable", "a", IntegrityFixture.BlobOf(file));
     }
 
     [Fact]
@@ -177,7 +179,7 @@ public sealed class DamagedFileTests : IDisposable
         var files = _bed.BlobFiles();
         IntegrityFixture.FlipBit(files[1], 3);
         IntegrityFixture.FlipBit(files[2], 3);
-        foreach (var outcome in new[] { await _bed.CheckAsync("scrub"), await _bed.CheckAsync("fsck") })
+        foreach (var outcome in new[] { await _bed.CheckAsync("check", "--deep", "--rate", "1GiB"), await _bed.CheckAsync("check") })
         {
             outcome.ExitCode.ShouldBe(ExitCodes.DamageFound);
             outcome
@@ -201,7 +203,7 @@ public sealed class DamagedFileTests : IDisposable
     {
         var file = await _bed.ServeOneObjectAsync("two\nlines \"é\"");
         IntegrityFixture.FlipBit(file, 70_000);
-        var (exitCode, output, errors) = await _bed.RunAsync("scrub", "--json");
+        var (exitCode, output, errors) = await _bed.RunAsync("check", "--deep", "--json");
         exitCode.ShouldBe(ExitCodes.DamageFound);
         errors.ShouldBeEmpty();
         output
@@ -209,7 +211,7 @@ public sealed class DamagedFileTests : IDisposable
             .ShouldBe(
                 $$"""
                 {"type":"finding","kind":"blob-damaged","damage":true,"repaired":false,"bucket":"photos","key":"two\nlines \u0022\u00E9\u0022","version_id":"null","blob":"{{_bed.FirstBlobId()}}","detail":"checksum mismatch in 65536 bytes at offset 65536"}
-                {"type":"summary","check":"scrub","state":"done","records":1,"blobs":1,"bytes_read":0,"damaged":1,"repaired":0,"orphans":0,"skipped":0}
+                {"type":"summary","check":"check","state":"done","records":1,"blobs":1,"bytes_read":0,"damaged":1,"repaired":0,"orphans":0,"skipped":0}
 
                 """.ReplaceLineEndings("\n")
             );
@@ -220,7 +222,7 @@ public sealed class DamagedFileTests : IDisposable
     {
         var file = await _bed.ServeOneObjectAsync("two\nlines");
         File.Delete(file);
-        var (exitCode, output, errors) = await _bed.RunAsync("fsck");
+        var (exitCode, output, errors) = await _bed.RunAsync("check");
         exitCode.ShouldBe(ExitCodes.DamageFound);
         errors.ShouldBeEmpty();
         output
@@ -228,30 +230,38 @@ public sealed class DamagedFileTests : IDisposable
             .ShouldBe(
                 $"""
                 blob-missing: photos/two\u000Alines, blob {IntegrityFixture.BlobOf(file)}: data is missing
-                fsck: 1 objects and parts, 0 B read: 1 damaged
+                check: 1 objects and parts, 0 B read: 1 damaged
 
                 """.ReplaceLineEndings("\n")
             );
     }
 
     [Theory]
-    [InlineData("fsck")]
-    [InlineData("scrub")]
-    public async Task A_check_without_the_root_key_reports_what_it_cannot_verify(string command)
+    [InlineData("check")]
+    [InlineData("check", "--deep", "--checksums")]
+    public async Task A_check_without_the_root_key_reports_what_it_cannot_verify(
+        string command,
+        params string[] arguments
+    )
     {
-        await _bed.ServeOneObjectAsync();
-        var whole = await _bed.CheckAsync(command);
+        const string Limitation = "root key not available; verifying only the storage checksums of encrypted objects";
+        var request = new PutObjectRequest
+        {
+            BucketName = IntegrityFixture.Bucket,
+            Key = "a",
+            ContentBody = "text",
+            ServerSideEncryptionMethod = ServerSideEncryptionMethod.AES256,
+        };
+        await _bed.ServeAsync(client => client.PutObjectAsync(request, Token));
+        var whole = await _bed.CheckAsync(command, arguments);
         whole.Summary.ContainsKey("limitation").ShouldBeFalse();
         File.Delete(Path.Combine(_bed.Data, "root.key"));
 
-        var limited = await _bed.CheckAsync(command);
-        limited.ShouldBeClean();
-        limited.Summary["limitation"]!
-            .GetValue<string>()
-            .ShouldBe("root key not available; verifying only the storage checksums of encrypted objects");
-        var (_, output, _) = await _bed.RunAsync(command);
-        output
-            .Split('\n')[0]
-            .ShouldBe($"{command}: root key not available; verifying only the storage checksums of encrypted objects");
+        var limited = await _bed.CheckAsync(command, arguments);
+        limited.Findings.ShouldBeEmpty();
+        limited.ExitCode.ShouldBe(ExitCodes.Failure);
+        limited.Summary["limitation"]!.GetValue<string>().ShouldBe(Limitation);
+        var (_, output, _) = await _bed.RunAsync(command, arguments);
+        output.Split('\n')[0].TrimEnd().ShouldBe($"check: {Limitation}");
     }
 }

@@ -25,13 +25,13 @@ public sealed class DamagedRowTests : IDisposable
     {
         await _bed.ServeAsync(client => IntegrityFixture.PutAsync(client, "small", length: 1000));
         _bed.BlobFiles().ShouldBeEmpty();
-        (await _bed.CheckAsync("scrub", "--checksums")).Summary["bytes_read"]!.GetValue<int>().ShouldBe(1000);
-        (await _bed.CheckAsync("fsck")).ShouldBeClean();
+        (await _bed.CheckAsync("check", "--deep")).Summary["bytes_read"]!.GetValue<int>().ShouldBe(1000);
+        (await _bed.CheckAsync("check")).ShouldBeClean();
         _bed.ExecuteSql(sql);
         var blob = _bed.FirstBlobId();
-        (await _bed.CheckAsync("scrub")).ShouldFind(kind, "small", blob);
-        (await _bed.CheckAsync("fsck")).ShouldFind(kind, "small", blob);
-        (await _bed.CheckAsync("fsck", "--repair")).ShouldFind(kind, "small", blob);
+        (await _bed.CheckAsync("check", "--deep", "--checksums")).ShouldFind(kind, "small", blob);
+        (await _bed.CheckAsync("check")).ShouldFind(kind, "small", blob);
+        (await _bed.CheckAsync("check", "--repair")).ShouldFind(kind, "small", blob);
         await _bed.ServeAsync(async client =>
         {
             var refused = await Should.ThrowAsync<AmazonS3Exception>(() =>
@@ -40,7 +40,7 @@ public sealed class DamagedRowTests : IDisposable
             refused.ErrorCode.ShouldBe("InternalError");
             await client.DeleteObjectAsync(IntegrityFixture.Bucket, "small", Token);
         });
-        (await _bed.CheckAsync("fsck")).ShouldBeClean();
+        (await _bed.CheckAsync("check")).ShouldBeClean();
     }
 
     [Theory]
@@ -71,7 +71,7 @@ public sealed class DamagedRowTests : IDisposable
             );
         }
 
-        (await _bed.CheckAsync("fsck")).ShouldFind("record-inconsistent", "key", _bed.FirstBlobId());
+        (await _bed.CheckAsync("check")).ShouldFind("record-inconsistent", "key", _bed.FirstBlobId());
     }
 
     /// <summary>Overwrites an object's record without any check.</summary>

@@ -17,11 +17,11 @@ public sealed class FsckTests : IDisposable
     {
         await _bed.ServeOneObjectAsync();
         _bed.ExecuteSql("UPDATE bucket_counters SET objects = objects + 2, bytes = bytes - 7");
-        (await _bed.CheckAsync("fsck")).ShouldFind("counters-wrong");
-        var repaired = await _bed.CheckAsync("fsck", "--repair");
+        (await _bed.CheckAsync("check")).ShouldFind("counters-wrong");
+        var repaired = await _bed.CheckAsync("check", "--repair");
         repaired.ShouldFind("counters-wrong")["repaired"]!.GetValue<bool>().ShouldBeTrue();
         repaired.ExitCode.ShouldBe(ExitCodes.Success);
-        (await _bed.CheckAsync("fsck")).ShouldBeClean();
+        (await _bed.CheckAsync("check")).ShouldBeClean();
         await using var server = await _bed.StartAsync();
         (await server.Services.CountAsync()).ShouldBe((1, IntegrityFixture.BlobBytes));
     }
@@ -35,18 +35,18 @@ public sealed class FsckTests : IDisposable
             await IntegrityFixture.PutPartsAsync(client, "b", 2, listed: [1, 2]);
         });
         _bed.ExecuteSql("DELETE FROM blob_owners");
-        var found = await _bed.CheckAsync("fsck");
+        var found = await _bed.CheckAsync("check");
         found.ExitCode.ShouldBe(ExitCodes.DamageFound);
         found.Kinds.ShouldBe(["owner-missing", "owner-missing", "owner-missing"]);
-        var repaired = await _bed.CheckAsync("fsck", "--repair");
+        var repaired = await _bed.CheckAsync("check", "--repair");
         repaired.ExitCode.ShouldBe(ExitCodes.Success);
         repaired.Findings.Count(finding => finding["repaired"]!.GetValue<bool>()).ShouldBe(3);
-        (await _bed.CheckAsync("fsck", "--deep")).ShouldBeClean();
+        (await _bed.CheckAsync("check", "--deep")).ShouldBeClean();
 
         // Startup sweeps the blobs of the boot that wrote them.
         await _bed.ServeAsync(client => client.ListBucketsAsync(Token));
         _bed.BlobFiles().Length.ShouldBe(3);
-        (await _bed.CheckAsync("fsck", "--deep")).ShouldBeClean();
+        (await _bed.CheckAsync("check", "--deep")).ShouldBeClean();
     }
 
     [Fact]
@@ -54,13 +54,13 @@ public sealed class FsckTests : IDisposable
     {
         var kept = await _bed.ServeOneObjectAsync();
         var orphan = await _bed.AddOrphanAsync(boot: 1);
-        var found = await _bed.CheckAsync("fsck");
+        var found = await _bed.CheckAsync("check");
         found.ShouldFind("blob-orphan", blob: IntegrityFixture.BlobOf(orphan))["damage"]!
             .GetValue<bool>()
             .ShouldBeFalse();
         found.Summary["orphans"]!.GetValue<int>().ShouldBe(1);
         File.Exists(orphan).ShouldBeTrue();
-        (await _bed.CheckAsync("fsck", "--repair")).ShouldFind("blob-orphan", blob: IntegrityFixture.BlobOf(orphan))[
+        (await _bed.CheckAsync("check", "--repair")).ShouldFind("blob-orphan", blob: IntegrityFixture.BlobOf(orphan))[
             "repaired"
         ]!
             .GetValue<bool>()
@@ -77,7 +77,7 @@ public sealed class FsckTests : IDisposable
         await File.WriteAllBytesAsync(_bed.Database, backup, Token);
         var files = _bed.BlobFiles();
         files.Length.ShouldBe(2);
-        var (_, output, errors) = await _bed.RunAsync("fsck", "--repair");
+        var (_, output, errors) = await _bed.RunAsync("check", "--repair");
         output.ShouldContain(Path.GetFileName(files[1]));
         errors.ShouldContain("older than the storage");
         _bed.BlobFiles().ShouldBe(files);
@@ -89,7 +89,7 @@ public sealed class FsckTests : IDisposable
         var file = await _bed.ServeOneObjectAsync();
         var orphan = await _bed.AddOrphanAsync(boot: 1);
         _bed.ExecuteSql("DELETE FROM objects");
-        var repaired = await _bed.CheckAsync("fsck", "--repair");
+        var repaired = await _bed.CheckAsync("check", "--repair");
         repaired.Kinds.ShouldBe(["counters-wrong", "owner-stray", "blob-orphan"]);
         repaired.Findings[1]["key"]!.GetValue<string>().ShouldBe("a");
         repaired.ExitCode.ShouldBe(ExitCodes.DamageFound);
@@ -108,7 +108,7 @@ public sealed class FsckTests : IDisposable
     {
         await _bed.ServeAsync(client => IntegrityFixture.PutPartsAsync(client, "a", 2, listed: [1, 2]));
         _bed.ExecuteSql(sql);
-        var found = await _bed.CheckAsync("fsck");
+        var found = await _bed.CheckAsync("check");
         found.ExitCode.ShouldBe(ExitCodes.DamageFound);
         found.Kinds.Order(StringComparer.Ordinal).ShouldBe(kinds.Order(StringComparer.Ordinal));
     }
@@ -122,11 +122,11 @@ public sealed class FsckTests : IDisposable
             await IntegrityFixture.PutAsync(client, "b", seed: 2);
         });
         _bed.ExecuteSql("UPDATE blob_owners SET key = CAST('b' AS BLOB) WHERE key = CAST('a' AS BLOB)");
-        (await _bed.CheckAsync("fsck")).ShouldFind("owner-wrong", "a", IntegrityFixture.BlobOf(_bed.BlobFiles()[0]));
+        (await _bed.CheckAsync("check")).ShouldFind("owner-wrong", "a", IntegrityFixture.BlobOf(_bed.BlobFiles()[0]));
         _bed.ExecuteSql(
             "UPDATE blob_owners SET key = CAST('a' AS BLOB) WHERE blob_id = (SELECT min(blob_id) FROM blob_owners); DELETE FROM buckets;"
         );
-        (await _bed.CheckAsync("fsck")).Kinds.ShouldBe(["bucket-missing", "bucket-missing"]);
+        (await _bed.CheckAsync("check")).Kinds.ShouldBe(["bucket-missing", "bucket-missing"]);
     }
 
     [Fact]
@@ -149,8 +149,8 @@ public sealed class FsckTests : IDisposable
             (await store.ExecuteAsync(put, Token)).IsDone.ShouldBeTrue();
         }
 
-        (await _bed.CheckAsync("scrub")).ShouldBeClean();
-        (await _bed.CheckAsync("scrub", "--checksums")).ShouldFind(
+        (await _bed.CheckAsync("check", "--deep")).ShouldBeClean();
+        (await _bed.CheckAsync("check", "--deep", "--checksums")).ShouldFind(
             "content-wrong",
             "wrong",
             IntegrityFixture.BlobOf(_bed.BlobFiles()[0])
@@ -164,7 +164,7 @@ public sealed class FsckTests : IDisposable
     {
         await _bed.ServeAsync(client => IntegrityFixture.PutPartsAsync(client, "a", 2, listed: [1, 2]));
         _bed.ExecuteSql("UPDATE parts SET part_number = 9 WHERE part_number = 2");
-        var found = await _bed.CheckAsync("fsck");
+        var found = await _bed.CheckAsync("check");
         found.ExitCode.ShouldBe(ExitCodes.DamageFound);
         found.Summary["state"]!.GetValue<string>().ShouldBe("failed");
         found.Summary["failure"]!.GetValue<string>().ShouldContain("out of order");
@@ -181,9 +181,9 @@ public sealed class FsckTests : IDisposable
             }
         });
         _bed.ExecuteSql("UPDATE objects SET record = x'0102'");
-        var (exitCode, output, errors) = await _bed.RunAsync("fsck");
+        var (exitCode, output, errors) = await _bed.RunAsync("check");
         exitCode.ShouldBe(ExitCodes.DamageFound);
-        output.ShouldContain("fsck: Failed to read metadata");
+        output.ShouldContain("check: Failed to read metadata");
         errors.ShouldBeEmpty();
     }
 }

@@ -182,7 +182,7 @@ public sealed class LiveCheckTests : IDisposable
         await end.CancelAsync();
         await Task.WhenAll(writers);
         await server.DisposeAsync();
-        (await _bed.CheckAsync("fsck", "--deep")).ShouldBeClean();
+        (await _bed.CheckAsync("check", "--deep")).ShouldBeClean();
     }
 
     private static async Task WorkAsync(TestServer server, int writer, StrongBox<int> writes, CancellationToken end)

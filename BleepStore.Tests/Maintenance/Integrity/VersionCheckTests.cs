@@ -66,9 +66,9 @@ public sealed class VersionCheckTests : IDisposable
                 }
             }
         });
-        (await _bed.CheckAsync("fsck", "--deep")).ShouldBeClean();
-        (await _bed.CheckAsync("scrub", "--checksums")).ShouldBeClean();
-        (await _bed.CheckAsync("fsck", "--repair")).ShouldBeClean();
+        (await _bed.CheckAsync("check", "--deep")).ShouldBeClean();
+        (await _bed.CheckAsync("check", "--deep", "--checksums")).ShouldBeClean();
+        (await _bed.CheckAsync("check", "--repair")).ShouldBeClean();
     }
 
     [Fact]
@@ -76,7 +76,7 @@ public sealed class VersionCheckTests : IDisposable
     {
         var id = await ServeTwoVersionsAsync();
         IntegrityFixture.FlipBit(_bed.BlobFiles()[0], 5000);
-        foreach (var command in new[] { "scrub", "fsck --deep" })
+        foreach (var command in new[] { "check --deep --checksums", "check --deep" })
         {
             var words = command.Split(' ');
             var finding = (await _bed.CheckAsync(words[0], words[1..])).ShouldFind(
@@ -93,9 +93,9 @@ public sealed class VersionCheckTests : IDisposable
     {
         await ServeTwoVersionsAsync();
         _bed.ExecuteSql("DELETE FROM blob_owners");
-        (await _bed.CheckAsync("fsck", "--repair")).Kinds.ShouldBe(["owner-missing", "owner-missing"]);
+        (await _bed.CheckAsync("check", "--repair")).Kinds.ShouldBe(["owner-missing", "owner-missing"]);
         await _bed.ServeAsync(client => client.ListBucketsAsync(Token));
-        (await _bed.CheckAsync("fsck", "--deep")).ShouldBeClean();
+        (await _bed.CheckAsync("check", "--deep")).ShouldBeClean();
         _bed.BlobFiles().Length.ShouldBe(2);
     }
 
@@ -109,9 +109,9 @@ public sealed class VersionCheckTests : IDisposable
                 $"UPDATE bucket_counters SET bytes = bytes - {IntegrityFixture.BlobBytes}"
             )
         );
-        (await _bed.CheckAsync("fsck")).ShouldFind("counters-wrong");
-        (await _bed.CheckAsync("fsck", "--repair")).ExitCode.ShouldBe(ExitCodes.Success);
-        (await _bed.CheckAsync("fsck")).ShouldBeClean();
+        (await _bed.CheckAsync("check")).ShouldFind("counters-wrong");
+        (await _bed.CheckAsync("check", "--repair")).ExitCode.ShouldBe(ExitCodes.Success);
+        (await _bed.CheckAsync("check")).ShouldBeClean();
     }
 
     [Fact]
@@ -119,7 +119,7 @@ public sealed class VersionCheckTests : IDisposable
     {
         var id = await ServeTwoVersionsAsync();
         _bed.ExecuteSql("DELETE FROM objects");
-        var found = await _bed.CheckAsync("fsck");
+        var found = await _bed.CheckAsync("check");
         found.ExitCode.ShouldBe(ExitCodes.DamageFound);
         var finding = found.Findings.Single(some => some["kind"]!.GetValue<string>() == "record-inconsistent");
         (finding["key"]!.GetValue<string>(), finding["version_id"]!.GetValue<string>()).ShouldBe(("key", id));
@@ -147,7 +147,7 @@ public sealed class VersionCheckTests : IDisposable
                 """
             )
         );
-        var found = await _bed.CheckAsync("fsck");
+        var found = await _bed.CheckAsync("check");
         found.ExitCode.ShouldBe(ExitCodes.DamageFound);
         var finding = found.ShouldFind("record-inconsistent", "key");
         finding["version_id"]!.GetValue<string>().ShouldBe(newest);

@@ -164,12 +164,12 @@ public sealed class OperatorMistakeTests : IAsyncLifetime
         TestFiles.Move(_store.Objects, PathOf("disk"));
         Directory.CreateDirectory(_store.Objects);
         (await Should.ThrowAsync<CommandException>(_store.StartAsync)).ExitCode.ShouldBe(ExitCodes.StoreUnavailable);
-        (await _store.RunAsync("fsck", "--repair")).Output.ShouldContain("mounted");
+        (await _store.RunAsync("check", "--repair")).Output.ShouldContain("mounted");
         (await _store.RunAsync("storage", "claim", "--offline")).ExitCode.ShouldBe(ExitCodes.StoreUnavailable);
         Directory.GetFileSystemEntries(_store.Objects).ShouldBeEmpty();
 
         await _store.RunSuccessfullyAsync("storage", "claim", "--offline", "--force");
-        (await _store.RunAsync("fsck")).Output.ShouldContain("blob-missing: files/key");
+        (await _store.RunAsync("check")).Output.ShouldContain("blob-missing: files/key");
         await _store.StartAsync();
         await _store.PutAsync("key", Body);
         (await _store.GetHealthAsync()).ShouldBe("ok");

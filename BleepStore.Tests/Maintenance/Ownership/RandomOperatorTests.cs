@@ -63,7 +63,7 @@ public sealed class RandomOperatorTests(ITestOutputHelper output) : IAsyncLifeti
         }
 
         await VerifyBackupAsync();
-        await _store.RunSuccessfullyAsync("fsck", "--deep");
+        await _store.RunSuccessfullyAsync("check", "--deep");
     }
 
     private async Task RestoreOldMetadataAsync()

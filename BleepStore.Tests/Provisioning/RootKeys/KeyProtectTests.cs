@@ -100,7 +100,7 @@ public sealed class KeyProtectTests
         await vault.DestroyAsync("destroyed");
         await CheckAsync(source.Server);
         await restored.RunAsync(ExitCodes.Success, "restore", backups);
-        (await restored.RunAsync(ExitCodes.Success, "fsck", "--deep")).ShouldContain("an SSE-KMS key is not available");
+        (await restored.RunAsync(ExitCodes.Failure, "check", "--deep")).ShouldContain("an SSE-KMS key is not available");
         await restored.StartAsync();
 
         // A new key of the same name must not lead to new material.

@@ -100,7 +100,7 @@ public sealed class ProtectedKmsKeyTests : IAsyncDisposable
 
         await _store.RunSuccessfullyAsync("backup", _home.Join("backups"));
         await _store.DeleteAsync("documents/deleted");
-        (await _store.RunSuccessfullyAsync("scrub", "--online")).ShouldContain("an SSE-KMS key is not available");
+        await CheckShouldLackKeyAsync();
         foreach (var command in new[] { rewind, restore })
         {
             var (exitCode, output) = await _store.RunAsync(command);
@@ -169,10 +169,10 @@ public sealed class ProtectedKmsKeyTests : IAsyncDisposable
         _store.Settings.Remove(setting);
         vault.ConfigureKms(_store.Settings, "documents");
         await _store.StopAsync();
-        (await _store.RunSuccessfullyAsync("fsck", "--deep")).ShouldContain("an SSE-KMS key is not available");
+        await CheckShouldLackKeyAsync();
         await _store.StartAsync();
         (await TryPutAsync(Client, "documents/new")).ShouldBe(Ok);
-        (await _store.RunAsync("scrub", "--online")).Output.ShouldContain("No material of key documents");
+        (await _store.RunAsync("check", "--deep", "--online")).Output.ShouldContain("No material of key documents");
 
         var (exitCode, output) = await _store.RunAsync("key", "protect");
 
@@ -287,5 +287,12 @@ public sealed class ProtectedKmsKeyTests : IAsyncDisposable
             Token
         );
         await _store.RunSuccessfullyAsync("replication", "backfill", Bucket);
+    }
+
+    private async Task CheckShouldLackKeyAsync()
+    {
+        var (exitCode, output) = await _store.RunAsync("check", "--deep");
+        exitCode.ShouldBe(ExitCodes.Failure, output);
+        output.ShouldContain("an SSE-KMS key is not available");
     }
 }

@@ -26,10 +26,8 @@ public sealed class UnusableStoreTests
         await Should.ThrowAsync<IOException>(() => disks.RequireStoreAsync("another", Token));
     }
 
-    [Theory]
-    [InlineData("fsck")]
-    [InlineData("scrub")]
-    public async Task An_offline_check_does_not_pass_a_store_whose_metadata_is_in_memory(string command)
+    [Fact]
+    public async Task An_offline_check_does_not_pass_a_store_whose_metadata_is_in_memory()
     {
         using var home = new TemporaryDirectory();
         await using var store = new TestDeployment(home.Path);
@@ -39,7 +37,7 @@ public sealed class UnusableStoreTests
         await store.PutAsync("key", new byte[300_000]);
         await store.StopAsync();
 
-        var (exitCode, output) = await store.RunAsync(command);
+        var (exitCode, output) = await store.RunAsync("check");
 
         exitCode.ShouldBe(ExitCodes.Usage, output);
         output.ShouldContain("There is no store to open");

@@ -155,8 +155,8 @@ public sealed class AwsServerTests(TestServerFixture upstream) : IClassFixture<T
         }
 
         await server.StopAsync(Token);
-        (await CheckAsync(server, prefix, "fsck")).ExitCode.ShouldBe(ExitCodes.Success);
-        (await CheckAsync(server, prefix, "scrub")).ExitCode.ShouldBe(ExitCodes.Success);
+        (await CheckAsync(server, prefix, "check")).ExitCode.ShouldBe(ExitCodes.Success);
+        (await CheckAsync(server, prefix, "check", "--deep")).ExitCode.ShouldBe(ExitCodes.Success);
 
         var blobs = await BlobsAsync(prefix);
         await upstream.Server.Client.DeleteObjectAsync(Blobs, blobs[0], Token);
@@ -169,7 +169,7 @@ public sealed class AwsServerTests(TestServerFixture upstream) : IClassFixture<T
             },
             Token
         );
-        var (exitCode, output) = await CheckAsync(server, prefix, "scrub");
+        var (exitCode, output) = await CheckAsync(server, prefix, "check", "--deep");
         exitCode.ShouldBe(ExitCodes.DamageFound);
         output.ShouldContain("blob-missing");
         output.ShouldContain("blob-damaged");
@@ -265,13 +265,13 @@ public sealed class AwsServerTests(TestServerFixture upstream) : IClassFixture<T
                 .Where(key => !key.EndsWith(".json", StringComparison.Ordinal)),
         ];
 
-    private async Task<(int ExitCode, string Output)> CheckAsync(ServerProcess server, string prefix, string command)
+    private async Task<(int ExitCode, string Output)> CheckAsync(ServerProcess server, string prefix, params string[] command)
     {
         var environment = EnvironmentFor(prefix).ToDictionary(pair => pair.Key, pair => pair.Value!);
         environment["BLEEPSTORE__METADATA__SQLITE__PATH"] = Path.Combine(server.DataDirectory, "metadata.db");
         await using var output = new StringWriter();
         await using var errors = new StringWriter();
-        var exitCode = await CommandLineApp.RunAsync([command], environment, output, errors);
+        var exitCode = await CommandLineApp.RunAsync(command, environment, output, errors);
         return (exitCode, output.ToString() + errors);
     }
 }

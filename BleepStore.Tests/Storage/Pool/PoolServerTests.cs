@@ -198,7 +198,7 @@ public sealed class PoolServerTests : IDisposable
 
         var shard = Directory.GetDirectories(_directory.Join("1"), "??").SelectMany(Directory.GetFiles).First();
         await File.WriteAllBytesAsync(shard, [1, 2, 3], Token);
-        (await RunAsync(ExitCodes.DamageFound, "scrub", "--data", _directory.Join("data"))).ShouldContain(
+        (await RunAsync(ExitCodes.DamageFound, "check", "--deep", "--data", _directory.Join("data"))).ShouldContain(
             "shard-damaged"
         );
         await using (var readOnly = await StartAsync("1 2 3", options => options.Set("server.read_only", "true")))
@@ -219,7 +219,7 @@ public sealed class PoolServerTests : IDisposable
 
         await RunAsync(
             ExitCodes.Success,
-            "scrub",
+            "check", "--deep",
             "--data",
             _directory.Join("data"),
             _directory.Join("1"),

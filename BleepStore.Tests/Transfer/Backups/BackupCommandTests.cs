@@ -147,7 +147,7 @@ public sealed class BackupCommandTests : IDisposable
         (exitCode, output, _) = await _bed.Restored.RunAsync("restore", _bed.Target);
         exitCode.ShouldBe(ExitCodes.DamageFound);
         output.ShouldContain("blob-missing: photos/damaged");
-        (await _bed.Restored.CheckAsync("fsck")).ShouldFind(
+        (await _bed.Restored.CheckAsync("check")).ShouldFind(
             "blob-missing",
             "damaged",
             IntegrityFixture.BlobOf(_bed.Source.BlobFiles()[0])
@@ -220,7 +220,7 @@ public sealed class BackupCommandTests : IDisposable
         var (exitCode, errors) = await RunAsync("restore");
         exitCode.ShouldBe(ExitCodes.StoreUnavailable);
         errors.ShouldContain("is not empty");
-        (await RunAsync("fsck")).ShouldBe((ExitCodes.Success, ""));
+        (await RunAsync("check")).ShouldBe((ExitCodes.Success, ""));
         await using (var server = await StartAsync())
         {
             (await BackupFixture.DescribeAsync(server.Client)).ShouldBe(expected);

@@ -49,7 +49,7 @@ internal sealed class BackupFixture : IDisposable
     {
         var (exitCode, output, errors) = await Restored.RunAsync("restore", [Target, .. arguments]);
         exitCode.ShouldBe(ExitCodes.Success, output + errors);
-        (await Restored.CheckAsync("fsck", "--deep")).ShouldBeClean();
+        (await Restored.CheckAsync("check", "--deep")).ShouldBeClean();
     }
 
     public void BringRootKey()

@@ -88,7 +88,7 @@ public sealed class ImportedStateTests(TestServerFixture fixture) : IClassFixtur
         );
         await target.RunAsync(0, route == "export" ? ["meta", "import", file] : ["restore", Backups]);
 
-        await target.RunAsync(0, "fsck", "--deep");
+        await target.RunAsync(0, "check", "--deep");
         await target.ServeAsync(async server =>
         {
             (await DescribeAsync(server.Services.GetRequiredService<IMetadataStore>())).ShouldBe(expected);
@@ -147,7 +147,7 @@ public sealed class ImportedStateTests(TestServerFixture fixture) : IClassFixtur
             await server.Client.DeleteObjectAsync(_bucket, "gone", ForeignId, Token);
             await ShouldContinueImportAsync(server);
         });
-        await store.RunAsync(0, "fsck", "--deep");
+        await store.RunAsync(0, "check", "--deep");
     }
 
     // The description uses neither the binary encoding nor the JSON contracts that the stores use.

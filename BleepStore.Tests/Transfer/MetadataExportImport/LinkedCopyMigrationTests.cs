@@ -66,7 +66,7 @@ public sealed class LinkedCopyMigrationTests : MigrationTest
         (await ImportAsync(1)).ShouldContain(Message);
         await restored.RunAsync(0, "restore", backup);
 
-        await restored.RunAsync(0, "fsck", "--deep");
+        await restored.RunAsync(0, "check", "--deep");
         await restored.ServeAsync(async server =>
         {
             foreach (var key in (string[])["copy", "encrypted"])

@@ -59,7 +59,7 @@ public sealed class MetaImportRepeatTests : MigrationTest
             (await ReadAsync(server, Vault, "held")).Length.ShouldBe(5);
             ((await server.Client.ListMultipartUploadsAsync(Files, Token)).MultipartUploads ?? []).ShouldBeEmpty();
         });
-        await Source.RunAsync(0, "fsck", "--deep");
+        await Source.RunAsync(0, "check", "--deep");
     }
 
     [Fact]

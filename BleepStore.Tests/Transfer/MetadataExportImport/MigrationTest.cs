@@ -109,7 +109,7 @@ public abstract class MigrationTest : IDisposable
     protected async Task TargetShouldMatchSourceAsync()
     {
         (await DescribeAsync(Target)).ShouldBe(await DescribeAsync(Source));
-        await Target.RunAsync(0, "fsck", "--deep");
+        await Target.RunAsync(0, "check", "--deep");
     }
 
     protected async Task TargetShouldNotStartAsync(string reason) =>
