@@ -28,7 +28,11 @@ public sealed class PublishedGraphTests
             .GetProperty("BLEEPSTORE__DATA")
             .GetString()
             .ShouldBe(store.GetProperty("volumes")[0].GetProperty("target").GetString());
-        store.GetProperty("env").GetProperty("BLEEPSTORE__SERVER__BUCKETS__1000").GetString().ShouldBe("photos-of-2030");
+        store
+            .GetProperty("env")
+            .GetProperty("BLEEPSTORE__SERVER__BUCKETS__1000")
+            .GetString()
+            .ShouldBe("photos-of-2030");
         store
             .GetProperty("env")
             .GetProperty("BLEEPSTORE__AUTH__SECRET_KEY")

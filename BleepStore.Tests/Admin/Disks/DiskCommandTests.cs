@@ -224,7 +224,13 @@ public sealed class DiskCommandTests
 
         await store.RunAsync(ExitCodes.Success, "check");
         store.Unmount(store.Disks[0]);
-        foreach (var command in (string[][])[["check"], ["check", "--deep", "--checksums"]])
+        foreach (
+            var command in (string[][])
+                [
+                    ["check"],
+                    ["check", "--deep", "--checksums"],
+                ]
+        )
         {
             (await store.RunAsync(ExitCodes.DamageFound, command)).ShouldMatch(
                 $"(?s)offline disks {store.Disks[0]}.*incomplete"

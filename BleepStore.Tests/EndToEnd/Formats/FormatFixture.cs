@@ -206,7 +206,7 @@ internal sealed class FormatFixture : IDisposable
         Action<TestServerOptions>? configure = null
     )
     {
-        await RunAsync(settings, "check", "--deep");
+        await RunAsync(settings, "check", "--deep", "--tiers");
         for (var start = 0; start < RunLength.Of(usual: 1, release: 2); start++)
         {
             await using var server = await StartAsync(settings, configure);
@@ -214,7 +214,7 @@ internal sealed class FormatFixture : IDisposable
             await server.StopAsync(Token);
         }
 
-        await RunAsync(settings, "check", "--deep");
+        await RunAsync(settings, "check", "--deep", "--tiers");
     }
 
     /// <summary>Verifies that the server returns the recorded responses, accepts writes and is healthy.</summary>

@@ -49,7 +49,6 @@ public sealed class TierFormatTests
         }
 
         await fixture.VerifyUpgradeAsync(settings);
-        await FormatFixture.RunAsync(settings, "check", "--deep", "--tiers");
 
         Directory.Delete(fixture.Join("d2"), recursive: true);
         Directory.Delete(fixture.Join("d5"), recursive: true);

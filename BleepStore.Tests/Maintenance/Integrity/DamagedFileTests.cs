@@ -45,7 +45,13 @@ public sealed class DamagedFileTests : IDisposable
     {
         var file = await _bed.ServeOneObjectAsync();
         IntegrityFixture.FlipBit(file, position);
-        foreach (var outcome in new[] { await _bed.CheckAsync("check", "--deep", "--rate", "1GiB"), await _bed.CheckAsync("check", "--deep") })
+        foreach (
+            var outcome in new[]
+            {
+                await _bed.CheckAsync("check", "--deep", "--rate", "1GiB"),
+                await _bed.CheckAsync("check", "--deep"),
+            }
+        )
         {
             var finding = outcome.ShouldFind("blob-damaged", "a", IntegrityFixture.BlobOf(file));
             finding["bucket"]!.GetValue<string>().ShouldBe(IntegrityFixture.Bucket, region);
@@ -75,7 +81,11 @@ public sealed class DamagedFileTests : IDisposable
         (await _bed.CheckAsync("check", "--deep")).ShouldBeClean();
         Directory.GetFiles(packs, "*.idx").ShouldBeEmpty();
         IntegrityFixture.FlipBit(Directory.GetFiles(packs).ShouldHaveSingleItem(), 30_000);
-        (await _bed.CheckAsync("check", "--deep", "--rate", "1GiB")).ShouldFind("blob-damaged", "a", _bed.FirstBlobId());
+        (await _bed.CheckAsync("check", "--deep", "--rate", "1GiB")).ShouldFind(
+            "blob-damaged",
+            "a",
+            _bed.FirstBlobId()
+        );
         (await _bed.CheckAsync("check", "--deep")).ShouldFind("blob-damaged", "a", _bed.FirstBlobId());
         (await _bed.CheckAsync("check", "--deep", "--repair")).ShouldFind("blob-damaged", "a", _bed.FirstBlobId());
     }
@@ -143,7 +153,11 @@ public sealed class DamagedFileTests : IDisposable
             stream.SetLength(change is 0 or IntegrityFixture.BlobBytes ? change : stream.Length + change);
         }
 
-        (await _bed.CheckAsync("check", "--deep", "--rate", "1GiB")).ShouldFind("blob-damaged", "a", IntegrityFixture.BlobOf(file));
+        (await _bed.CheckAsync("check", "--deep", "--rate", "1GiB")).ShouldFind(
+            "blob-damaged",
+            "a",
+            IntegrityFixture.BlobOf(file)
+        );
         (await _bed.CheckAsync("check")).ShouldFind("blob-damaged", "a", IntegrityFixture.BlobOf(file));
     }
 
@@ -152,7 +166,11 @@ public sealed class DamagedFileTests : IDisposable
     {
         var file = await _bed.ServeOneObjectAsync();
         File.Delete(file);
-        (await _bed.CheckAsync("check", "--deep", "--rate", "1GiB")).ShouldFind("blob-missing", "a", IntegrityFixture.BlobOf(file));
+        (await _bed.CheckAsync("check", "--deep", "--rate", "1GiB")).ShouldFind(
+            "blob-missing",
+            "a",
+            IntegrityFixture.BlobOf(file)
+        );
         (await _bed.CheckAsync("check")).ShouldFind("blob-missing", "a", IntegrityFixture.BlobOf(file));
         (await _bed.CheckAsync("check", "--repair")).ShouldFind("blob-missing", "a", IntegrityFixture.BlobOf(file));
         (await _bed.CheckAsync("check")).ShouldFind("blob-missing", "a", IntegrityFixture.BlobOf(file));
@@ -164,7 +182,11 @@ public sealed class DamagedFileTests : IDisposable
         var file = await _bed.ServeOneObjectAsync();
         File.Delete(file);
         Directory.CreateDirectory(file);
-        (await _bed.CheckAsync("check", "--deep", "--rate", "1GiB")).ShouldFind("blob-unreadable", "a", IntegrityFixture.BlobOf(file));
+        (await _bed.CheckAsync("check", "--deep", "--rate", "1GiB")).ShouldFind(
+            "blob-unreadable",
+            "a",
+            IntegrityFixture.BlobOf(file)
+        );
         (await _bed.CheckAsync("check")).ShouldFind("blob-unreadable", "a", IntegrityFixture.BlobOf(file));
     }
 
@@ -179,7 +201,13 @@ public sealed class DamagedFileTests : IDisposable
         var files = _bed.BlobFiles();
         IntegrityFixture.FlipBit(files[1], 3);
         IntegrityFixture.FlipBit(files[2], 3);
-        foreach (var outcome in new[] { await _bed.CheckAsync("check", "--deep", "--rate", "1GiB"), await _bed.CheckAsync("check") })
+        foreach (
+            var outcome in new[]
+            {
+                await _bed.CheckAsync("check", "--deep", "--rate", "1GiB"),
+                await _bed.CheckAsync("check"),
+            }
+        )
         {
             outcome.ExitCode.ShouldBe(ExitCodes.DamageFound);
             outcome

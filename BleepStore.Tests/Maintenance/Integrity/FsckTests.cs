@@ -149,14 +149,13 @@ public sealed class FsckTests : IDisposable
             (await store.ExecuteAsync(put, Token)).IsDone.ShouldBeTrue();
         }
 
-        (await _bed.CheckAsync("check", "--deep")).ShouldBeClean();
-        (await _bed.CheckAsync("check", "--deep", "--checksums")).ShouldFind(
-            "content-wrong",
-            "wrong",
-            IntegrityFixture.BlobOf(_bed.BlobFiles()[0])
-        )["detail"]!
-            .GetValue<string>()
-            .ShouldContain("MD5");
+        // The two records share a blob, so its owner row fits only one of them.
+        (await _bed.CheckAsync("check", "--deep")).Kinds.ShouldBe(["owner-wrong"]);
+        var found = await _bed.CheckAsync("check", "--deep", "--checksums");
+        found.Kinds.ShouldBe(["content-wrong", "owner-wrong"]);
+        found.Findings[0]["key"]!.GetValue<string>().ShouldBe("wrong");
+        found.Findings[0]["blob"]!.GetValue<string>().ShouldBe(IntegrityFixture.BlobOf(_bed.BlobFiles()[0]));
+        found.Findings[0]["detail"]!.GetValue<string>().ShouldContain("MD5");
     }
 
     [Fact]

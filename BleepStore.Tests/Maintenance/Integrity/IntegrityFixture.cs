@@ -28,7 +28,14 @@ internal sealed class IntegrityFixture : IDisposable
 
     /// <summary>The settings that point a command to the store.</summary>
     public Dictionary<string, string> Environment =>
-        new() { ["BLEEPSTORE__METADATA__SQLITE__PATH"] = Database, ["BLEEPSTORE__STORAGE__LOCAL__ROOT_DIR"] = Objects };
+        new()
+        {
+            ["BLEEPSTORE__METADATA__SQLITE__PATH"] = Database,
+            ["BLEEPSTORE__STORAGE__LOCAL__ROOT_DIR"] = Objects,
+
+            // A check that cannot open the store must not contact a server on the default port.
+            ["BLEEPSTORE__SERVER__ADMIN_PORT"] = "off",
+        };
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 

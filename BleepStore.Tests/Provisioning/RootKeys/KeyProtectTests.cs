@@ -100,7 +100,9 @@ public sealed class KeyProtectTests
         await vault.DestroyAsync("destroyed");
         await CheckAsync(source.Server);
         await restored.RunAsync(ExitCodes.Success, "restore", backups);
-        (await restored.RunAsync(ExitCodes.Failure, "check", "--deep")).ShouldContain("an SSE-KMS key is not available");
+        (await restored.RunAsync(ExitCodes.Failure, "check", "--deep")).ShouldContain(
+            "an SSE-KMS key is not available"
+        );
         await restored.StartAsync();
 
         // A new key of the same name must not lead to new material.

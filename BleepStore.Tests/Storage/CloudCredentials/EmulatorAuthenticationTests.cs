@@ -20,7 +20,10 @@ public sealed class EmulatorAuthenticationTests
             .Replace("AccountKey=E", "AccountKey=X", StringComparison.Ordinal);
 
         var failure = await Should.ThrowAsync<StorageUnavailableException>(async () =>
-            await GatewayObjectStorage.OpenAsync(AzureObjectStorage.Connect(connection, AzureServer.Container, ""), Token)
+            await GatewayObjectStorage.OpenAsync(
+                AzureObjectStorage.Connect(connection, AzureServer.Container, ""),
+                Token
+            )
         );
 
         failure.Message.ShouldContain("AuthenticationFailed");

@@ -24,7 +24,10 @@ public sealed class AwsApiHost() : ApiHost(TestEngines.Memory)
         _upstream = await S3TestHost.StartAsync();
         var client = _upstream.Client();
         await client.PutBucketAsync("blobs", TestContext.Current.CancellationToken);
-        var storage = await GatewayObjectStorage.OpenAsync(new S3BlobProvider(client, "blobs", "store/"), CancellationToken.None);
+        var storage = await GatewayObjectStorage.OpenAsync(
+            new S3BlobProvider(client, "blobs", "store/"),
+            CancellationToken.None
+        );
         await storage.ClaimAsync(new string('a', 32), 1, CancellationToken.None);
         return storage;
     }

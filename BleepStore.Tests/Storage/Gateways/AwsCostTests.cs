@@ -24,7 +24,10 @@ public sealed class AwsCostTests
         await using var upstream = await S3TestHost.StartAsync();
         var provider = upstream.Client();
         await provider.PutBucketAsync("blobs", Token);
-        await using var storage = await GatewayObjectStorage.OpenAsync(new S3BlobProvider(provider, "blobs", ""), Token);
+        await using var storage = await GatewayObjectStorage.OpenAsync(
+            new S3BlobProvider(provider, "blobs", ""),
+            Token
+        );
         await storage.ClaimAsync(new string('a', 32), 1, Token);
         await using var host = await S3TestHost.StartAsync(configure: services =>
             services.AddSingleton<BleepStore.Storage.IObjectStorage>(storage)

@@ -265,7 +265,11 @@ public sealed class AwsServerTests(TestServerFixture upstream) : IClassFixture<T
                 .Where(key => !key.EndsWith(".json", StringComparison.Ordinal)),
         ];
 
-    private async Task<(int ExitCode, string Output)> CheckAsync(ServerProcess server, string prefix, params string[] command)
+    private async Task<(int ExitCode, string Output)> CheckAsync(
+        ServerProcess server,
+        string prefix,
+        params string[] command
+    )
     {
         var environment = EnvironmentFor(prefix).ToDictionary(pair => pair.Key, pair => pair.Value!);
         environment["BLEEPSTORE__METADATA__SQLITE__PATH"] = Path.Combine(server.DataDirectory, "metadata.db");

@@ -217,7 +217,11 @@ public sealed class AwsKeyNamingTests(TestServerFixture upstream) : KeyNamingTes
         var client = upstream.Server.Client;
         await client.PutBucketAsync("plain", Token);
         var refusal = await Should.ThrowAsync<InvalidDataException>(async () =>
-            await GatewayObjectStorage.OpenAsync(new S3BlobProvider(client, "plain", ""), Token, naming: ObjectNaming.Key)
+            await GatewayObjectStorage.OpenAsync(
+                new S3BlobProvider(client, "plain", ""),
+                Token,
+                naming: ObjectNaming.Key
+            )
         );
         refusal.Message.ShouldContain("requires versioning");
     }

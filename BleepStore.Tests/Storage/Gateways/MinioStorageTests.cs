@@ -75,7 +75,11 @@ public sealed class MinioKeyNamingTests : KeyNamingTests
         var client = (await SharedServers.GetMinioAsync()).Connect();
         await client.PutBucketAsync("suspended", Token);
         await MinioServer.SetVersioningAsync(client, "suspended", VersionStatus.Enabled);
-        await using var storage = await GatewayObjectStorage.OpenAsync(new S3BlobProvider(client, "suspended", ""), Token, naming: ObjectNaming.Key);
+        await using var storage = await GatewayObjectStorage.OpenAsync(
+            new S3BlobProvider(client, "suspended", ""),
+            Token,
+            naming: ObjectNaming.Key
+        );
         await MinioServer.SetVersioningAsync(client, "suspended", VersionStatus.Suspended);
 
         var error = await Should.ThrowAsync<StorageUnavailableException>(async () =>

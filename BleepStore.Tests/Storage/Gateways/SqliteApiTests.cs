@@ -19,7 +19,13 @@ public sealed class SqliteApiHost() : ApiHost(TestEngines.Memory)
 
     private protected override async ValueTask<IObjectStorage?> OpenStorageAsync()
     {
-        var storage = await SqliteObjectStorage.OpenAsync(_directory.Join("blobs.db"), mayRemove: true, maxSizeBytes: null, TimeProvider.System, CancellationToken.None);
+        var storage = await SqliteObjectStorage.OpenAsync(
+            _directory.Join("blobs.db"),
+            mayRemove: true,
+            maxSizeBytes: null,
+            TimeProvider.System,
+            CancellationToken.None
+        );
         await storage.ClaimAsync(new string('a', 32), 1, CancellationToken.None);
         return storage;
     }

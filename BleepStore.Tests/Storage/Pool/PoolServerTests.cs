@@ -219,7 +219,8 @@ public sealed class PoolServerTests : IDisposable
 
         await RunAsync(
             ExitCodes.Success,
-            "check", "--deep",
+            "check",
+            "--deep",
             "--data",
             _directory.Join("data"),
             _directory.Join("1"),

@@ -54,7 +54,7 @@ public sealed class ResumedRestoreTests
 
         await copy.Store.RunSuccessfullyAsync("restore", original.Backups);
 
-        await copy.Store.RunSuccessfullyAsync("check", "--deep");
+        await copy.Store.RunSuccessfullyAsync("check", "--deep", "--tiers");
     }
 
     [Fact]

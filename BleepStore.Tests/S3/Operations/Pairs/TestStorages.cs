@@ -41,7 +41,13 @@ public sealed class SqliteTestStorage : ITestStorage
 
     async Task<IObjectStorage> ITestStorage.OpenAsync() =>
         await Claim.ByAsync(
-            await SqliteObjectStorage.OpenAsync(_directory.Join("blobs.db"), mayRemove: true, maxSizeBytes: null, TimeProvider.System, CancellationToken.None)
+            await SqliteObjectStorage.OpenAsync(
+                _directory.Join("blobs.db"),
+                mayRemove: true,
+                maxSizeBytes: null,
+                TimeProvider.System,
+                CancellationToken.None
+            )
         );
 
     public ValueTask DisposeAsync()
@@ -61,7 +67,10 @@ public sealed class AzureTestStorage : ITestStorage
         await _azurite.InitializeAsync();
         _azurite.Require();
         return await Claim.ByAsync(
-            await GatewayObjectStorage.OpenAsync(AzureObjectStorage.Connect(_azurite.ConnectionString, _azurite.Container, "store/"), CancellationToken.None)
+            await GatewayObjectStorage.OpenAsync(
+                AzureObjectStorage.Connect(_azurite.ConnectionString, _azurite.Container, "store/"),
+                CancellationToken.None
+            )
         );
     }
 
@@ -77,7 +86,15 @@ public sealed class GcpTestStorage : ITestStorage
     {
         await _server.InitializeAsync();
         return await Claim.ByAsync(
-            await GatewayObjectStorage.OpenAsync(GcsObjectStorage.Connect(credentialsFile: null, _server.Endpoint.ToString(), GcsServer.Bucket, "store/"), CancellationToken.None)
+            await GatewayObjectStorage.OpenAsync(
+                GcsObjectStorage.Connect(
+                    credentialsFile: null,
+                    _server.Endpoint.ToString(),
+                    GcsServer.Bucket,
+                    "store/"
+                ),
+                CancellationToken.None
+            )
         );
     }
 
