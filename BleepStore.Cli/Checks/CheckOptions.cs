@@ -52,6 +52,7 @@ internal sealed class CheckOptions
 
     public Option[] All => [_deep, _repair, _tiers, _rate, _checksums];
 
+    /// <summary>Parses the options.</summary>
     /// <exception cref="ConfigurationException">The rate is not a valid size, or an option needs <c>--deep</c>.</exception>
     public CheckPlan Read(ParseResult parsed)
     {

@@ -1,6 +1,5 @@
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
-using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Conditions;
 using BleepStore.S3.Rules.Locks;

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Globalization;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
-using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Operations.Objects;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Acl;

@@ -2,7 +2,6 @@ using System.Globalization;
 using Amazon.S3.Model;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
-using BleepStore.Tests.Support;
 using BleepStore.Tests.Support.Servers;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Amazon.S3;
-using Amazon.S3.Model;
 using BleepStore.Api.CommandLine;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Storage.Gateways;
