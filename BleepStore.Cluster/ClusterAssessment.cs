@@ -35,9 +35,6 @@ internal static class ClusterAssessment
                 .. checks.Select(check => $"Node {node.Id}: {check}"),
             ]);
             problems.AddRange(state);
-            problems.AddRange(
-                node.Health?.Report is null ? checks.Select(check => DescribeCheck(check).On(node.Id)) : []
-            );
         }
 
         var warnings = ListWarnings(status, pool);
@@ -108,14 +105,6 @@ internal static class ClusterAssessment
             )
             .On(node);
 
-    // A node of release 0.4.0 reports each failing check as its name, a colon and a text. The names are part of the peer protocol.
-    private static StatusFinding DescribeCheck(string check)
-    {
-        var kinds = StatusKinds.All.Where(kind => kind.Check == check.Split(':')[0]).ToList();
-        var blocks = kinds.Count == 0 || kinds.Exists(kind => kind.BlocksRestart);
-        return StatusKinds.OlderReleaseProblem.Create(check) with { BlocksRestart = blocks };
-    }
-
     // An interrupted removal leaves a member that looks healthy but adds no redundancy.
     private static IEnumerable<StatusFinding> FindDrainWarnings(ClusterStatus status, PoolStatus? pool) =>
         (pool?.Disks ?? [])
@@ -163,7 +152,7 @@ internal static class ClusterAssessment
                 $"Node {node.Id} is copying metadata and does not count toward the quorum yet."
             ),
             { Health: null } => StatusKinds.NodeUnreachable.Create(
-                $"Node {node.Id} did not report its health. It is starting, unresponsive or running an older release."
+                $"Node {node.Id} did not report its health. It is starting or unresponsive."
             ),
             { Health.Problems.IsEmpty: false } => null,
             { Health: { IsReady: false } or { MetadataLag: null } } => StatusKinds.NodeNotReady.Create(

@@ -26,7 +26,7 @@ public sealed record ClusterNodeHealth
     /// <summary>A description of each failing health check.</summary>
     public required ImmutableArray<string> Problems { get; init; }
 
-    /// <summary>The node's own findings. Null from a node of release 0.4.0 or earlier.</summary>
+    /// <summary>The node's own findings.</summary>
     [JsonInclude]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     internal ServerReport? Report { get; init; }

@@ -16,9 +16,6 @@ public interface IMetadataTransaction
     /// <summary>A sequence number up to which every command is visible to this transaction.</summary>
     internal long PublishedSequence => Sequence - 1;
 
-    /// <summary>The lowest <see cref="ServerRecord.FeatureLevel"/> among the store's servers, as of this server's last heartbeat.</summary>
-    internal int FeatureLevel => ServerFeatures.Current;
-
     /// <summary>
     /// Returns the next order value. An order is a unique, increasing timestamp that is used to sort writes. The result is
     /// <paramref name="time"/> in ticks or the previous order plus one, whichever is greater.

@@ -23,7 +23,7 @@ internal sealed class NodeHealthReporter(
 {
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        // Peers take a node that reports its health but has no restart check for an older release, so the check comes first.
+        // A node that reports its health must not look as if it were still starting, so the check comes first.
         if (restart is not null)
         {
             node.Health.PublishRestartCheck(async token => (await restart.CheckAsync(token)).ToJson());

@@ -118,7 +118,7 @@ internal sealed record RepairView(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? SearchPercent { get; init; }
 
-    /// <summary>The queued blobs that are unreadable. Null in the response of an earlier release.</summary>
+    /// <summary>The queued blobs that are unreadable.</summary>
     public StrandedBlobs? Stranded { get; init; }
 }
 

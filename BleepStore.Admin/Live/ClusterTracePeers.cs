@@ -29,12 +29,7 @@ internal sealed class ClusterTracePeers(ClusterNode node) : ITracePeers
         );
         if (response.StatusCode == HttpStatusCode.ServiceUnavailable)
         {
-            // A node that is starting responds like one that lacks the route, but has no health report either.
-            throw new IOException(
-                await node.Health.FindAsync(peer, cancellationToken) is null
-                    ? "It responded with status 503, and has no health report. It may be starting."
-                    : "It responded with status 503, but reports its health. It may have just started, or run a release without live requests."
-            );
+            throw new IOException("It responded with status 503. It may be starting.");
         }
 
         if (!response.IsSuccessStatusCode)

@@ -8,7 +8,7 @@ namespace BleepStore.Admin.Live;
 /// <summary>Registers the live request streams, and the connections between servers that the kind of store needs.</summary>
 internal static class LiveRegistration
 {
-    /// <summary>Call this before a cluster's services. Peers take a node that reports its health but cannot be watched for an older release.</summary>
+    /// <summary>Call this before a cluster's services, so that a node that reports its health can be watched.</summary>
     public static void AddLiveRequests(this IServiceCollection services, OpenedStore store)
     {
         services.AddSingleton(provider => new LiveRequests(

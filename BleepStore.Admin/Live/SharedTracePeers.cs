@@ -63,14 +63,9 @@ internal sealed class SharedTracePeers(IMetadataStore metadata, TraceAddress add
 
     private Uri GetUrl(ServerRecord server)
     {
-        // The record that a server writes before its first heartbeat has no lease.
         if (server.TraceUrl is not { Length: > 0 } text)
         {
-            throw new IOException(
-                server.TraceUrl is null && server.Lease > TimeSpan.Zero
-                    ? "It runs a release without live requests. Upgrade it."
-                    : "It has not announced its address. It is starting, or it stopped during its startup."
-            );
+            throw new IOException("It has not announced its address. It is starting, or it stopped during its startup.");
         }
 
         var url = new Uri(text + SharedTraceEndpoint.Path);

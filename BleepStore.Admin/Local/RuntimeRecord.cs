@@ -52,7 +52,7 @@ internal sealed record RuntimeRecord
 
     public required bool BackupUsesManagedIdentity { get; init; }
 
-    /// <summary>True if a backup request may carry the command's view of its folder. False for release 0.5.0.</summary>
+    /// <summary>True if a backup request may carry the command's view of its folder. The commands of release 0.9.0 read it.</summary>
     public bool ComparesBackupFolders { get; init; }
 
     public required string? ConfigurationFile { get; init; }

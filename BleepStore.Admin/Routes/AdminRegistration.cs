@@ -95,7 +95,7 @@ internal static class AdminRegistration
     private static FindingGauges CreateFindingGauges(IServiceProvider provider) =>
         new(
             async token =>
-                (await provider.GetRequiredService<OverviewReader>().ReadAsync(verifies: false, token)).Findings ?? [],
+                (await provider.GetRequiredService<OverviewReader>().ReadAsync(verifies: false, token)).Findings,
             provider.GetRequiredService<StoreInstruments>(),
             provider.GetRequiredService<TimeProvider>(),
             provider.GetRequiredService<ILogger<FindingGauges>>()

@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Text.Json.Serialization;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Values;
 using BleepStore.Maintenance.Integrity;
@@ -17,12 +16,9 @@ internal sealed record BackupRequest : BackupTargetRequest
 
     public bool WithRootKey { get; init; }
 
-    // A server of release 0.5.0 rejects this field and the next.
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool AllowUnmounted { get; init; }
 
     /// <summary>Where the target's path leads for a command on the server's host.</summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public FolderView? CallerView { get; init; }
 
     /// <summary>The maximum number of bytes to read per second, such as <c>50MiB</c>.</summary>

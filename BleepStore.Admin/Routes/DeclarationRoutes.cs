@@ -129,7 +129,6 @@ internal sealed class DeclarationRoutes(
             : throw new ConfigurationException($"The source must have 1 to {MaxSourceLength} printable characters.");
     }
 
-    // Release 0.4 rejects the value own, whereas it would ignore a new parameter.
     private static Pruning ReadPruning(AdminRequest request, string? source)
     {
         if (request.Query("prune") == "own")
@@ -220,7 +219,6 @@ internal sealed class DeclarationRoutes(
                 : (await applier.ApplyAsync(cancellationToken))!;
             report = isDryRun && !mode.IsServerFile ? WithRestartNotes(report) : report;
 
-            // The CLI of release 0.3 rejects unknown fields.
             return AdminResponse.Ok(
                 hasValues
                     ? report

@@ -94,7 +94,7 @@ internal sealed class NodeScrubs(OpenedStore store, IntegrityChecks checks, Scru
                 ),
                 HttpStatusCode.Conflict => AdminResponse.Conflict(text),
                 _ => Unavailable(
-                    $"The node responded with status {(int)status}. It may be starting, or run an earlier release."
+                    $"The node responded with status {(int)status}. It may be starting."
                 ),
             };
         }

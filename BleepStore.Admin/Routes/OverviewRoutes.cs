@@ -38,7 +38,7 @@ internal sealed class OverviewRoutes(OverviewReader reader) : IAdminRoutes
     private async ValueTask<AdminResponse> ListFindingsAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var overview = await reader.ReadAsync(verifies: false, cancellationToken);
-        return AdminResponse.Ok(new FindingsView(overview.Findings!, overview.Servers!.Length));
+        return AdminResponse.Ok(new FindingsView(overview.Findings, overview.Servers.Length));
     }
 
     /// <summary>The findings of the overview, worst first.</summary>

@@ -13,28 +13,17 @@ internal sealed record RestartView(ServerRestartView[] Servers);
 /// <param name="Node">Null outside a cluster.</param>
 internal sealed record ServerRestartView(string? Node, string Result, RestartFailure[] Failures, string[] Warnings)
 {
-    // The properties below are null in the response of release 0.4.
-
     /// <inheritdoc cref="RestartReport.PendingSettings"/>
     public string[] PendingSettings
-    {
-        get => field ?? [];
-        init;
-    }
+    { get; init; } = [];
 
     /// <inheritdoc cref="RestartReport.Effects"/>
     public string[] Effects
-    {
-        get => field ?? [];
-        init;
-    }
+    { get; init; } = [];
 
     /// <inheritdoc cref="RestartReport.Files"/>
     public FileVersion[] Files
-    {
-        get => field ?? [];
-        init;
-    }
+    { get; init; } = [];
 }
 
 /// <summary>The route that runs the restart check on this server, or on every node of its cluster. It changes nothing, so it is a GET.</summary>
@@ -72,13 +61,7 @@ internal sealed class RestartRoutes(OpenedStore store, RestartMonitor? monitor =
                 return RestartReport.Parse(json);
             }
 
-            // A node that is starting responds like one that lacks the route, but has no health report either.
-            return await cluster.Health.FindAsync(peer, cancellationToken) is null
-                ? RestartReport.Without(RestartReport.Unreachable, "The node is still starting.")
-                : RestartReport.Without(
-                    RestartReport.Unverified,
-                    "The node has no restart check. It probably runs release 0.3."
-                );
+            return RestartReport.Without(RestartReport.Unreachable, "The node is still starting.");
         }
         catch (Exception e) when (e is HttpRequestException or IOException or JsonException)
         {

@@ -25,12 +25,9 @@ internal sealed record RestoreRequest : BackupTargetRequest
 
     public bool DryRun { get; init; }
 
-    /// <summary>Sent only if set, because release 0.5.0 rejects unknown fields.</summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Partial { get; init; }
 
-    /// <summary>The maximum number of bytes per second, such as <c>50MiB</c>. Sent only if set.</summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    /// <summary>The maximum number of bytes per second, such as <c>50MiB</c>.</summary>
     public string? Rate { get; init; }
 
     /// <summary>The snapshot's root key as 64 hex digits. Sent only if set, and only over TLS or loopback.</summary>

@@ -18,8 +18,6 @@ internal sealed record RewindRequest(
     bool ByArrival = false
 )
 {
-    /// <summary>Omitted if false, because earlier releases reject the field.</summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool OnlyDeleted { get; init; }
 }
 

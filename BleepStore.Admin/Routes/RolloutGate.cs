@@ -44,7 +44,7 @@ internal sealed partial class RolloutGate(
     // which has started, so their verdict must not halt the update.
     private static RestartSafety Decide(OverviewView status)
     {
-        var findings = (status.Findings ?? [])
+        var findings = status.Findings
             .Where(finding => finding.Code != StatusKinds.RestartWouldFail.Code)
             .Append(status.Redundancy?.ToFinding())
             .OfType<StatusFinding>();

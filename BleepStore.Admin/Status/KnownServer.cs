@@ -25,18 +25,9 @@ internal sealed record KnownServer(string Name, string? Version, string Restart)
     public static KnownServer Of(ClusterNodeStatus node)
     {
         var name = node.Id.Length > 0 ? node.Id : node.Addr;
-        return node.Health switch
-        {
-            { Report: { } report } => Of(name, report),
-
-            // The cluster's findings say why the node does not respond.
-            null => new KnownServer(name, Version: null, Unknown),
-            _ => Without(
-                name,
-                StatusKinds.ServerUnknown,
-                "The node runs release 0.4.0 or earlier, so its warnings are unknown."
-            ),
-        };
+        
+        // The cluster's findings say why a node does not respond.
+        return node.Health?.Report is { } report ? Of(name, report) : new KnownServer(name, Version: null, Unknown);
     }
 
     /// <summary>Forgets a restart check that has passed. No check runs during an outage, so it dates from before.</summary>

@@ -31,19 +31,19 @@ internal sealed record OverviewView(
     public const string Healthy = "healthy";
     public const string Unavailable = "unavailable";
 
-    /// <summary>Everything that needs attention on any server, each cause before its effects. Null from a server of version 0.4.0 or earlier.</summary>
-    public StatusFinding[]? Findings { get; init; }
+    /// <summary>Everything that needs attention on any server, each cause before its effects.</summary>
+    public required StatusFinding[] Findings { get; init; }
 
-    /// <summary>The servers of the store, starting with the one that responded. Null from a server of version 0.4.0 or earlier.</summary>
-    public KnownServer[]? Servers { get; init; }
+    /// <summary>The servers of the store, starting with the one that responded.</summary>
+    public required KnownServer[] Servers { get; init; }
 
-    /// <summary>Null from a server of version 0.4.0 or earlier.</summary>
+    /// <summary>Null if the status is <see cref="Incomplete"/>.</summary>
     public RestartSafety? Restart { get; init; }
 
-    /// <summary>The background jobs of the server that responded. Null from a server of version 0.2.</summary>
+    /// <summary>The background jobs of the server that responded. Null if the status is <see cref="Incomplete"/>.</summary>
     public JobView[]? Jobs { get; init; }
 
-    /// <summary>The storage tiers. Null from a server of version 0.2.</summary>
+    /// <summary>The storage tiers. Null if the status is <see cref="Incomplete"/>.</summary>
     public TierView[]? Tiers { get; init; }
 
     /// <summary>The first changes that a restart would make to the declared things, the risky ones first. Null if there are none.</summary>
@@ -89,7 +89,7 @@ internal sealed record ServerSummary(
     DateTimeOffset? LastScrub
 )
 {
-    /// <summary>The endpoint for S3 clients. Null from a server of version 0.5.0 or earlier.</summary>
+    /// <summary>The endpoint for S3 clients.</summary>
     [JsonPropertyName("s3_url")]
     public string? S3Url { get; init; }
 

@@ -137,7 +137,7 @@ internal sealed class ReportExchange(
             : KnownServer.Without(
                 name,
                 StatusKinds.ServerUnknown,
-                "The server's findings are unknown, because it runs release 0.4.0 or earlier, or has not noticed this server yet."
+                "The server's findings are unknown, because it has not noticed this server yet."
             );
     }
 

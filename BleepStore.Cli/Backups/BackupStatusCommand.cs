@@ -6,7 +6,6 @@ using BleepStore.Cli.Connection;
 using BleepStore.Cli.Disks;
 using BleepStore.Cli.Printing;
 using BleepStore.Common;
-using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Cli.Backups;
 
@@ -26,14 +25,6 @@ internal sealed class BackupStatusCommand(CommandBuilder cli)
     private async Task<int> RunAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
         var (view, json) = await client.CallAsync(BackupRoutes.GetBackup.Call(), cancellationToken);
-        if (!JsonNode.Parse(json)!.AsObject().ContainsKey("schedule"))
-        {
-            throw new CommandException(
-                ExitCodes.Failure,
-                $"The server at {client.Server} runs an earlier release, which does not report its backup status."
-            );
-        }
-
         await cli.PrintAsync(parsed.GetValue(_json) ? json : Describe(view));
         return view.Problem is null ? ExitCodes.Success : ExitCodes.Failure;
     }

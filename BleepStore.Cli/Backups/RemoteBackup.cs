@@ -42,9 +42,7 @@ internal sealed class RemoteBackup(ServerTarget target, BackupArguments argument
             Keep = settings.Keep,
             WithRootKey = settings.WithRootKey,
             AllowUnmounted = settings.AllowsUnmounted,
-            CallerView = target.Local is { Record.ComparesBackupFolders: true }
-                ? FolderView.Find(arguments.Target)
-                : null,
+            CallerView = target.Local is null ? null : FolderView.Find(arguments.Target),
             Rate = settings.BytesPerSecond.ToString(CultureInfo.InvariantCulture),
         };
         var start = BackupRoutes.StartBackup.Call((BackupRequest)await CompleteAsync(request, client.Server, stop));

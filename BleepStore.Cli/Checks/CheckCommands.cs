@@ -64,7 +64,7 @@ internal sealed class CheckCommands(CommandBuilder cli)
         }
         catch (CommandException reason) when (reason.ExitCode == ExitCodes.StoreUnavailable && !plan.MayRepair)
         {
-            // A server of another user or an earlier release has no readable runtime file. It must not answer for a store that is just broken.
+            // A server of another user has no readable runtime file. It must not answer for a store that is just broken.
             var namesNothing =
                 options.ConfigurationFile is null
                 && !StoreDirectory.IsNamed(flags, cli.Environment)

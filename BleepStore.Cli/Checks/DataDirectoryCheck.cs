@@ -32,7 +32,7 @@ internal static class DataDirectoryCheck
     }
 
     /// <summary>Fails if the configuration leads to a store on this host, but the server at its address has another one open.</summary>
-    /// <exception cref="ConfigurationException">The server uses another directory. An earlier release does not reveal that.</exception>
+    /// <exception cref="ConfigurationException">The server uses another directory.</exception>
     public static async Task RejectCopyAsync(BleepStoreOptions options, Uri server, CancellationToken cancellationToken)
     {
         var directory = StoreDirectory.Find(options);

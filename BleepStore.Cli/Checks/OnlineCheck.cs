@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Net;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
 using BleepStore.Configuration;
@@ -61,39 +60,13 @@ internal sealed class OnlineCheck(CommandBuilder cli, CheckPlan plan, CheckResul
     private static RemoteJob<RunStatus> Fsck(RouteCall<RunStatus> start) =>
         new("fsck", start, IntegrityRoutes.GetFsck, IntegrityRoutes.StopFsck, run => run);
 
-    private static async Task<AdminReply<T>?> FindAsync<T>(
-        AdminClient client,
-        AdminRoute<T> route,
-        CancellationToken stop
-    )
-    {
-        try
-        {
-            return await client.CallAsync(route.Call(), stop);
-        }
-        catch (CommandException e)
-            when (e.InnerException is HttpRequestException { StatusCode: HttpStatusCode.NotFound })
-        {
-            return null;
-        }
-    }
-
     private string[] ListNodes(IntegrityRoutes.ScopeView scope) =>
         plan.IsDeep ? [.. scope.OtherNodes, .. scope.OtherReplicas] : scope.OtherReplicas;
 
     // Records what the server cannot check.
     private async Task<IntegrityRoutes.ScopeView> ReadScopeAsync(AdminClient client, CancellationToken stop)
     {
-        if (await FindAsync(client, IntegrityRoutes.GetCheckScope, stop) is not { Value: var scope })
-        {
-            if (await FindAsync(client, ClusterRoutes.GetClusterStatus, stop) is not null)
-            {
-                result.AddGap("the other nodes were not checked, because this node runs an earlier release");
-            }
-
-            return new IntegrityRoutes.ScopeView([], [], []);
-        }
-
+        var (scope, _) = await client.CallAsync(IntegrityRoutes.GetCheckScope.Call(), stop);
         if (Array.FindAll(scope.OfflineDisks, _offlineDisks.Add) is [_, ..] disks)
         {
             result.AddGap($"these disks are offline and were not checked: {string.Join(", ", disks)}");

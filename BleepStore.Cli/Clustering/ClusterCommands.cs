@@ -380,7 +380,7 @@ internal sealed class ClusterCommands(CommandBuilder cli)
         catch (CommandException e)
             when (!isDryRun && e.InnerException is HttpRequestException { StatusCode: not HttpStatusCode.Conflict })
         {
-            // An older server has no plans, and a forced removal must also work while the metadata cannot be read.
+            // A forced removal must also work while the metadata cannot be read.
         }
     }
 

@@ -44,7 +44,7 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
 
     /// <summary>Prints the warnings in an admin API response.</summary>
     public static Task WriteWarningsAsync(TextWriter errors, string response) =>
-        WriteAsync(errors, "warning", ReadMessages(response, "warnings") ?? []);
+        WriteAsync(errors, "warning", ReadMessages(response, "warnings"));
 
     /// <summary>Parses the value of <c>--timeout</c>.</summary>
     public static TimeSpan ParseTimeout(string? value, bool isWaiting) =>
@@ -61,15 +61,9 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
             ),
         };
 
-    private static string[]? ReadMessages(string response, string name) =>
-        JsonNode.Parse(response)?[name]?.AsArray().Select(message => (string)message!).ToArray();
-
-    private static string[] ReadProblems(string response) =>
-        ReadMessages(response, "problems")
-        ?? throw new CommandException(
-            ExitCodes.Failure,
-            "The server runs an older release that does not report cluster health."
-        );
+    private static string[] ReadMessages(string response, string name) =>
+        JsonNode.Parse(response)?[name]?.AsArray().Select(message => (string)message!).ToArray()
+        ?? throw new CommandException(ExitCodes.Failure, "The response is not a cluster's status. Check that the URL leads to the admin port.");
 
     private static async Task WriteAsync(TextWriter errors, string label, IEnumerable<string> messages)
     {
@@ -89,7 +83,7 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
     )
     {
         var response = await QueryAsync(client, cancellationToken);
-        if (ReadProblems(response) is [_, ..] known)
+        if (ReadMessages(response, "problems") is [_, ..] known)
         {
             return (response, known);
         }
@@ -100,7 +94,7 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
             response,
             disks.Repair is { IsCounting: true } or { UnderReplicated.Blobs: > 0 }
                 ? disks.Problems
-                : ReadProblems(response)
+                : ReadMessages(response, "problems")
         );
     }
 
@@ -114,7 +108,7 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
         await cli.PrintAsync(response);
 
         // The warning about etcd can apply to every run on a healthy cluster. Scripts and cron jobs get it only in the JSON.
-        var warnings = (ReadMessages(response, "warnings") ?? []).Where(warning =>
+        var warnings = ReadMessages(response, "warnings").Where(warning =>
             cli.IsInteractive || !EtcdVersions.IsWarning(warning)
         );
         await WriteAsync(cli.Errors, "warning", warnings);

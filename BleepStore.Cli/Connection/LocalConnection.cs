@@ -99,7 +99,7 @@ internal static class LocalConnection
         }
     }
 
-    // The second header makes an earlier release respond without logging a denied request.
+    // The second header makes a server that does not take the question respond without logging a denied request.
     private static async Task<string?> AskAsync(
         Stream stream,
         Uri url,

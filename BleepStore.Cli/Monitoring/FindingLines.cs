@@ -10,7 +10,7 @@ internal sealed class FindingLines(OverviewView view)
 {
     private const int MaxFindings = 10;
 
-    private readonly StatusFinding[] _findings = view.Findings ?? [];
+    private readonly StatusFinding[] _findings = view.Findings;
 
     private StatusFinding[] Causes => Array.FindAll(_findings, finding => finding.CausedBy is null);
 
@@ -103,6 +103,6 @@ internal sealed class FindingLines(OverviewView view)
     private string NameServers(IEnumerable<StatusFinding> group)
     {
         var names = string.Join(", ", group.SelectMany(finding => finding.Servers).Distinct(StringComparer.Ordinal));
-        return view.Servers?.Length > 1 && names.Length > 0 ? $" on {names}" : "";
+        return view.Servers.Length > 1 && names.Length > 0 ? $" on {names}" : "";
     }
 }

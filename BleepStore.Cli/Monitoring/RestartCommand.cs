@@ -1,12 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Net;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Provisioning.Restart;
-using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Cli.Monitoring;
@@ -28,26 +26,6 @@ internal sealed class RestartCommand(CommandBuilder cli)
                 RunAsync
             ),
         };
-
-    private static async Task<AdminReply<RestartView>> QueryAsync(
-        AdminClient client,
-        CancellationToken cancellationToken
-    )
-    {
-        try
-        {
-            return await client.CallAsync(RestartRoutes.CheckRestart.Call(), cancellationToken);
-        }
-        catch (CommandException e)
-            when (e.InnerException is HttpRequestException { StatusCode: HttpStatusCode.NotFound })
-        {
-            throw new CommandException(
-                ExitCodes.Failure,
-                $"The server at {client.Server} runs a release without the restart check. Run 'bleepstore config check' instead.",
-                e
-            );
-        }
-    }
 
     private static IEnumerable<string> Describe(ServerRestartView server)
     {
@@ -85,7 +63,7 @@ internal sealed class RestartCommand(CommandBuilder cli)
 
     private async Task<int> RunAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
-        var (view, json) = await QueryAsync(client, cancellationToken);
+        var (view, json) = await client.CallAsync(RestartRoutes.CheckRestart.Call(), cancellationToken);
         var servers = view.Servers;
         await cli.PrintAsync(
             parsed.GetValue(_json) ? json : string.Join(Environment.NewLine, servers.SelectMany(Describe))

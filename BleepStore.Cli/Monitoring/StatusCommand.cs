@@ -67,7 +67,7 @@ internal sealed class StatusCommand(CommandBuilder cli)
             var (view, json) = await client.CallAsync(call, limit.Token);
             var defaultServer = target.Local is { IsDefault: true } local ? local.Record : null;
             return view is { Health: not null }
-                ? new Response(Complete(view), json, client.Server, defaultServer)
+                ? new Response(view, json, client.Server, defaultServer)
                 : throw NoStatus(client);
         }
         catch (Exception e)
@@ -99,22 +99,6 @@ internal sealed class StatusCommand(CommandBuilder cli)
                 e
             );
         }
-    }
-
-    // A server of release 0.4.0 reports only texts, so any of its problems may make a restart unsafe.
-    private static OverviewView Complete(OverviewView view)
-    {
-        if (view.Findings is not null)
-        {
-            return view;
-        }
-
-        StatusFinding[] findings =
-        [
-            .. view.Problems.Select(problem => StatusKinds.OlderReleaseProblem.Create(problem)),
-            .. view.Warnings.Select(warning => StatusKinds.OlderReleaseWarning.Create(warning)),
-        ];
-        return view with { Findings = findings };
     }
 
     /// <summary>Returns the status if a server can safely stop, and otherwise the obstacles. Only a verified status counts as safe.</summary>
@@ -175,14 +159,8 @@ internal sealed class StatusCommand(CommandBuilder cli)
         );
         if (parsed.GetValue(_jobs) && !parsed.GetValue(_json))
         {
-            await cli.PrintAsync(
-                Environment.NewLine
-                    + (
-                        view.Jobs is { } jobs
-                            ? advice.Complete(JobTable.Format(jobs))
-                            : "This server does not report its jobs. Upgrade it."
-                    )
-            );
+            var table = view.Jobs is { } jobs ? JobTable.Format(jobs) : "The server failed to read the status of its jobs.";
+            await cli.PrintAsync(Environment.NewLine + advice.Complete(table));
         }
 
         return waits || view.Health == OverviewView.Healthy ? ExitCodes.Success : ExitCodes.Failure;

@@ -52,7 +52,7 @@ internal static class StatusScreen
                     $"Storage: {about.Storage}, metadata: {about.Metadata}, region: {about.Region}{readOnly}",
                 ]
             ),
-            ("Servers", DescribeServers(view.Servers ?? [])),
+            ("Servers", DescribeServers(view.Servers)),
             ("Nodes", [nodes]),
             ("Restart", DescribeRestart(view)),
             ("Disks", disks),
@@ -69,7 +69,7 @@ internal static class StatusScreen
             ("Last backup", [lastBackup]),
             ("Last scrub", [lastScrub, about.ScrubNote]),
         ];
-        var findings = view.Findings ?? [];
+        var findings = view.Findings;
         string[] lines =
         [
             .. Label("Health", [DescribeHealth(view.Health, findings)]),
@@ -103,7 +103,7 @@ internal static class StatusScreen
             return [];
         }
 
-        var blocking = (view.Findings ?? []).Where(finding => finding.BlocksRestart).Select(finding => finding.Code);
+        var blocking = view.Findings.Where(finding => finding.BlocksRestart).Select(finding => finding.Code);
         var causes = string.Join(", ", blocking.Distinct(StringComparer.Ordinal).Take(MaxMessages));
         var verdict = safety switch
         {

@@ -109,7 +109,7 @@ internal sealed class TraceCommand(CommandBuilder cli)
             throw new CommandException(
                 ExitCodes.Failure,
                 $"{client.Server} responded to {call.Route.Path} with status 404. Possible causes: this is not the admin port (server.admin_port); "
-                    + "a proxy does not forward that path; or the server runs a release without live requests.",
+                    + "or a proxy does not forward that path.",
                 e
             );
         }

@@ -18,7 +18,7 @@ namespace BleepStore.Cli.Replication;
 /// <summary><c>site compare</c>: lists what replication does not copy and two sites disagree on. It exits 0 only if it read both completely.</summary>
 internal sealed class SiteCommands(CommandBuilder cli)
 {
-    private const string WrongServer = "Check that it is the admin port of BleepStore 0.3.0 or later.";
+    private const string WrongServer = "Check that it is the admin port of a BleepStore server.";
 
     private readonly Argument<string> _remoteUrl = new("ADMIN_URL") { Description = "Admin API URL of the other site" };
     private readonly Option<string?> _accessKey = Text(

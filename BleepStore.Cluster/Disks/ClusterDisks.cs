@@ -56,7 +56,7 @@ internal sealed class ClusterDisks(
     public ImmutableArray<string> OfflinePeers =>
         [.. _links.Where(static link => !link.IsOnline).Select(static link => link.Peer.Id)];
 
-    public IEnumerable<(string Node, WriteReport? Writes)> PeerWrites =>
+    public IEnumerable<(string Node, WriteReport Writes)> PeerWrites =>
         _links
             .Where(static link => link is { IsOnline: true, Report: not null })
             .Select(static link => (link.Peer.Id, link.Report!.Writes));

@@ -46,8 +46,6 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
 
     public bool RunsSearches => link.Report?.RunsSearches == true;
 
-    public bool DeletesMany => link.Report?.DeletesMany == true;
-
     public async ValueTask<string> WriteAsync(
         BlobId shard,
         Stream content,

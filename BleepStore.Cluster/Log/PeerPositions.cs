@@ -14,7 +14,6 @@ internal sealed class PeerPositions : IDisposable
     private Dictionary<string, IPositionLink> _links = [];
     private volatile Group _group = new(Members: null, []);
     private long _confirmed;
-    private Task _syncedQuery = Task.CompletedTask;
 
     /// <summary>Creates the links.</summary>
     /// <param name="self">This node, or null for a CLI command that does not use a node's data directory.</param>
@@ -34,11 +33,6 @@ internal sealed class PeerPositions : IDisposable
 
     /// <summary>This node's address in a <see cref="Roster"/>.</summary>
     public string? Self { get; }
-
-    /// <summary>
-    /// Returns the highest position that a peer has flushed to disk, or 0. It lags by seconds, but older releases report it too. Must not throw.
-    /// </summary>
-    public Func<Task<long>>? FindSyncedAsync { get; init; }
 
     /// <summary>The last known member list in the format of <see cref="Roster.Members"/>, or null.</summary>
     public string? Members => _group.Members;
@@ -99,23 +93,15 @@ internal sealed class PeerPositions : IDisposable
     {
         for (var attempt = 1; roster?.Contains(Self) == false && !IsConfirmed(); attempt++)
         {
-            var delay = PollDelays.DelayAfter(attempt);
-
             // Do not wait for the responses, because an unavailable peer must not delay the next query to the others.
             foreach (var link in _group.Links)
             {
                 _ = ConfirmAsync(link);
             }
 
-            // If all running peers have an older release, no link responds. This node could then never apply the roster that lists it.
-            if (delay >= PollDelays.Max && FindSyncedAsync is { } find && _syncedQuery.IsCompleted)
-            {
-                _syncedQuery = ConfirmAsync(find);
-            }
-
             if (!IsConfirmed())
             {
-                await Task.Delay(delay, _time, cancellationToken);
+                await Task.Delay(PollDelays.DelayAfter(attempt), _time, cancellationToken);
             }
         }
 
@@ -127,12 +113,9 @@ internal sealed class PeerPositions : IDisposable
     /// <inheritdoc/>
     public void Dispose() => Connect([], members: null);
 
-    private async Task ConfirmAsync(IPositionLink link) => Confirm((await link.QueryAsync()).Position);
-
-    private async Task ConfirmAsync(Func<Task<long>> find) => Confirm(await find());
-
-    private void Confirm(long position)
+    private async Task ConfirmAsync(IPositionLink link)
     {
+        var position = (await link.QueryAsync()).Position;
         lock (_gate)
         {
             Volatile.Write(ref _confirmed, Math.Max(_confirmed, position));

@@ -28,10 +28,7 @@ internal sealed class PeerReplicas : IPeerReplicas, IReferenceClock, IDisposable
         TimeProvider time
     )
     {
-        Positions = new PeerPositions(self, peers, peer => new PositionLink(peer, certificates, time), time)
-        {
-            FindSyncedAsync = FindSyncedAsync,
-        };
+        Positions = new PeerPositions(self, peers, peer => new PositionLink(peer, certificates, time), time);
         _certificates = certificates;
         _time = time;
         _peers = [.. peers.Select(peer => new Peer(new PeerClient(peer, certificates, time), IsVoter: true))];
@@ -181,9 +178,6 @@ internal sealed class PeerReplicas : IPeerReplicas, IReferenceClock, IDisposable
             return null;
         }
     }
-
-    private async Task<long> FindSyncedAsync() =>
-        (await GetProgressAsync(CancellationToken.None)).Select(peer => peer.Synced).DefaultIfEmpty().Max();
 
     private sealed record Peer(PeerClient Client, bool IsVoter);
 }

@@ -22,7 +22,7 @@ internal static class DiskProtocol
     public const string Root = "/disks";
 
     /// <summary>
-    /// The query parameter that makes a POST to <see cref="Root"/> test the node's drives before it reports them. Release 0.7 ignores it.
+    /// The query parameter that makes a POST to <see cref="Root"/> test the node's drives before it reports them.
     /// </summary>
     public const string Test = "test";
 
@@ -43,7 +43,7 @@ internal static class DiskProtocol
 
     public const string SearchDone = "done";
 
-    /// <summary>The query parameter that limits a shard list to the blobs of some boots. An earlier release ignores it.</summary>
+    /// <summary>The query parameter that limits a shard list to the blobs of some boots.</summary>
     public const string Boots = "boots";
 
     /// <summary>
@@ -52,11 +52,11 @@ internal static class DiskProtocol
     /// </summary>
     public const string ResultHeader = "x-bleepstore-result";
 
-    /// <summary>The response header with the milliseconds that a read or write has waited for the disk. Release 0.5 does not send it.</summary>
+    /// <summary>The response header with the milliseconds that a read or write has waited for the disk.</summary>
     public const string DiskTimeHeader = "x-bleepstore-disk-ms";
 
     /// <summary>
-    /// The status code for a shard that the disk does not hold. It is not 404, because older releases send 404 for every unknown path.
+    /// The status code for a shard that the disk does not hold. It is not 404, so that an unknown path cannot pass for a missing shard.
     /// </summary>
     public const HttpStatusCode Missing = HttpStatusCode.Gone;
 
@@ -120,11 +120,10 @@ internal sealed record NodeDisks(string Node, string? StoreId, ImmutableArray<Re
     /// <inheritdoc cref="IRemoteDisk.RunsSearches"/>
     public bool RunsSearches { get; init; }
 
-    /// <inheritdoc cref="IRemoteDisk.DeletesMany"/>
+    /// <summary>Always true. Without it, release 0.9.0 sends one request for each shard that it deletes.</summary>
     public bool DeletesMany { get; init; }
 
-    /// <summary>Null if the node runs an earlier release.</summary>
-    public WriteReport? Writes { get; init; }
+    public WriteReport Writes { get; init; } = new(0, []);
 
     /// <summary>The paths of the drives that did not respond to a <see cref="DiskProtocol.Test"/>. Null if no test ran.</summary>
     public string[]? SilentDrives { get; init; }

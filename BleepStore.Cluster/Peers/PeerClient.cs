@@ -116,7 +116,7 @@ internal sealed class PeerClient : IDisposable
         return await body.ReadToEndAsync(cancellationToken);
     }
 
-    /// <summary>Waits until the peer's clients have moved to other nodes. A peer that is starting or runs release 0.4 responds at once.</summary>
+    /// <summary>Waits until the peer's clients have moved to other nodes. A peer that is starting responds at once.</summary>
     public async Task AwaitDepartureAsync(CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, PeerProtocol.Departure);
@@ -181,7 +181,7 @@ internal sealed class PeerClient : IDisposable
 
     /// <summary>
     /// Sends a greeting, which describes this node's store ID and cluster state. Returns the peer's reply, or an empty string if the peer
-    /// runs an older release.
+    /// has none yet.
     /// </summary>
     /// <exception cref="HttpRequestException">The request failed.</exception>
     public async Task<string> GreetAsync(string greeting, CancellationToken cancellationToken)
@@ -210,14 +210,12 @@ internal sealed class PeerClient : IDisposable
         using var request = new HttpRequestMessage(HttpMethod.Get, PeerProtocol.State);
         using var response = await SendAsync(request, cancellationToken);
         response.EnsureSuccessStatusCode();
-        // Older releases do not send their identity.
-        var peer = response.Headers.TryGetValues(PeerProtocol.NodeHeader, out var values)
-            ? PeerProtocol.ReadPeer(values.First())
-            : null;
+        var identity = response.Headers.TryGetValues(PeerProtocol.NodeHeader, out var values) ? values.First() : "";
+        var peer = PeerProtocol.ReadPeer(identity) ?? throw new HttpRequestException("The peer did not identify itself.");
         try
         {
             using var body = new StreamReader(await ReadAsync(response, cancellationToken));
-            return new NodeState(peer ?? Peer, await body.ReadToEndAsync(cancellationToken) == PeerProtocol.IsNew);
+            return new NodeState(peer, await body.ReadToEndAsync(cancellationToken) == PeerProtocol.IsNew);
         }
         catch (IOException e)
         {

@@ -16,16 +16,16 @@ internal static class PeerProtocol
     /// <summary>The endpoint that returns the node's <see cref="ClusterNodeHealth"/> as JSON.</summary>
     public const string Health = "/health";
 
-    /// <summary>The endpoint that runs the node's restart check. Release 0.3 responds with 503.</summary>
+    /// <summary>The endpoint that runs the node's restart check.</summary>
     public const string RestartCheck = "/restart-check";
 
-    /// <summary>The endpoint that streams the node's finished requests that match the <c>filter</c> parameter. Release 0.3 responds with 503.</summary>
+    /// <summary>The endpoint that streams the node's finished requests that match the <c>filter</c> parameter.</summary>
     public const string Trace = "/trace";
 
-    /// <summary>The endpoint that starts (POST), reports (GET) and stops (DELETE) the node's scrub. Release 0.4 responds with 503.</summary>
+    /// <summary>The endpoint that starts (POST), reports (GET) and stops (DELETE) the node's scrub.</summary>
     public const string Scrub = "/scrub";
 
-    /// <summary>The endpoint (POST) that responds once the node's clients have moved to other nodes. Release 0.4 responds with 503.</summary>
+    /// <summary>The endpoint (POST) that responds once the node's clients have moved to other nodes.</summary>
     public const string Departure = "/departure";
 
     /// <summary>The endpoint that returns a <see cref="DatabaseReport"/> for the node in the <c>from</c> parameter.</summary>
@@ -36,7 +36,7 @@ internal static class PeerProtocol
 
     /// <summary>
     /// In a <see cref="State"/> request, this header carries a greeting, which describes the sender's store ID and cluster state. In the
-    /// response, it carries the receiver's reply. Older releases ignore the header.
+    /// response, it carries the receiver's reply.
     /// </summary>
     public const string GreetingHeader = "x-bleepstore-greeting";
 

@@ -185,7 +185,7 @@ internal sealed class PeerServer : IAsyncDisposable
             PositionProtocol.Path => _position(context),
             { } path when path.StartsWith(DiskProtocol.Root, StringComparison.Ordinal) => _disks(context),
 
-            // Do not return 404. An older release would take a 404 as proof that this node has no replica of a blob.
+            // Peers take this status for a node that is starting, and never as proof that something is missing.
             _ => Respond(StatusCodes.Status503ServiceUnavailable)(context),
         };
 

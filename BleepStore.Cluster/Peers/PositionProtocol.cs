@@ -11,7 +11,7 @@ internal readonly record struct VisiblePosition(long Epoch, long Position);
 
 /// <summary>
 /// The protocol with which nodes query each other's <see cref="VisiblePosition"/>. The client upgrades a peer API connection. It then sends
-/// one byte per query, and receives the epoch and the position as two little-endian 64-bit numbers. Older releases reject the upgrade.
+/// one byte per query, and receives the epoch and the position as two little-endian 64-bit numbers.
 /// </summary>
 internal static class PositionProtocol
 {

@@ -590,18 +590,7 @@ internal static class StatusKinds
     public static readonly StatusKind ServerUnknown = Define(
         "server_unknown",
         Warning,
-        Read("Query it with --url, or upgrade it.", "docs/operate/upgrading.md")
-    );
-    public static readonly StatusKind OlderReleaseProblem = Define(
-        "older_release_problem",
-        Error,
-        Read("Fix it before you upgrade that server.", "docs/reference/status.md#health-checks"),
-        blocksRestart: true
-    );
-    public static readonly StatusKind OlderReleaseWarning = Define(
-        "older_release_warning",
-        Warning,
-        Read("Review it before you upgrade that server.", "docs/operate/upgrading.md")
+        Read("Query it with --url.", "docs/operate/monitoring.md#status")
     );
 
     public static IReadOnlyList<StatusKind> All => Defined;

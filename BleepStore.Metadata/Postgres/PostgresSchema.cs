@@ -111,7 +111,7 @@ internal static class PostgresSchema
                             or PostgresErrorCodes.UniqueViolation
                 )
             {
-                // A server of an earlier release, which takes no lock, created it concurrently.
+                // A session that does not take the lock has created it concurrently.
             }
             catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.InsufficientPrivilege)
             {

@@ -49,7 +49,7 @@ public sealed record ServerRecord
     /// <summary>The ID of the server's cluster node, or null. A node runs one server at a time.</summary>
     internal string? Node { get; init; }
 
-    /// <summary>How long after sending this heartbeat the server may act as the leader. Zero if the server's release does not report it.</summary>
+    /// <summary>How long after sending this heartbeat the server may act as the leader. Zero while the server starts.</summary>
     internal TimeSpan Lease { get; init; }
 
     /// <summary>What the server cannot do because it cannot reach the disks of other servers.</summary>
@@ -61,7 +61,7 @@ public sealed record ServerRecord
     /// <summary>The fingerprints of the server's tiers, separated by spaces. Null if it has none.</summary>
     internal string? Tiers { get; init; }
 
-    /// <summary>A keyed hash of the settings that all servers must share. Zero if the server's release does not report it.</summary>
+    /// <summary>A keyed hash of the settings that all servers must share. Zero while the server starts.</summary>
     internal long SettingsStamp { get; init; }
 
     /// <summary>A keyed hash for each of those settings. Null unless the stamps differ.</summary>
@@ -70,10 +70,10 @@ public sealed record ServerRecord
     /// <summary>The status of the leader's jobs. Most heartbeats leave it out.</summary>
     internal JobStatus[]? Jobs { get; init; }
 
-    /// <summary>Where other servers can watch this one's requests. Empty until it listens. Null in a cluster, and for an earlier release.</summary>
+    /// <summary>Where other servers can watch this one's requests. Empty until it listens. Null in a cluster.</summary>
     internal string? TraceUrl { get; init; }
 
-    /// <summary>A <see cref="ServerReport"/> as JSON. Null in a cluster, for a server without peers, and for an earlier release.</summary>
+    /// <summary>A <see cref="ServerReport"/> as JSON. Null in a cluster, and for a server without peers.</summary>
     internal string? Report { get; init; }
 
     /// <summary>Identifies the server in a message.</summary>

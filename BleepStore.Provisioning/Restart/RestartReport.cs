@@ -24,28 +24,17 @@ internal sealed record RestartReport(
     /// <summary>A cluster node has not responded.</summary>
     public const string Unreachable = "unreachable";
 
-    // The properties below are null in the report of a node that runs release 0.4.
-
     /// <summary>The keys of the settings that differ on disk from the running ones, and that only a restart applies. Never their values.</summary>
     public string[] PendingSettings
-    {
-        get => field ?? [];
-        init;
-    }
+    { get; init; } = [];
 
     /// <summary>Sentences about what a restart would do to the declared things, and about access that outlives its declaration.</summary>
     public string[] Effects
-    {
-        get => field ?? [];
-        init;
-    }
+    { get; init; } = [];
 
     /// <summary>The configuration file that the check has read, and then the newest of the files that it names.</summary>
     public FileVersion[] Files
-    {
-        get => field ?? [];
-        init;
-    }
+    { get; init; } = [];
 
     public static RestartReport Without(string result, string reason) =>
         new(result, Failures: [], [reason], Expiries: []);
@@ -66,7 +55,6 @@ internal sealed record RestartFailure(string Step, string Message, bool Starts)
     /// <summary>One sentence with the next action, which names a command or a page of the manual.</summary>
     public string Action
     {
-        // Release 0.4 sends none.
         get => field ?? RestartStep.Find(Step).Action;
         init;
     }

@@ -132,11 +132,6 @@ internal sealed partial class PoolAdministration(PoolContext pool)
     /// <summary>Drains all disks of a node. Returns true once no blob needs them. Call this method repeatedly until then.</summary>
     public async ValueTask<bool> DrainNodeAsync(string node, CancellationToken cancellationToken)
     {
-        if (pool.Layout.HasOnlineDisk(node) && DrainWaits.FindOutdatedNode(pool) is { } outdated)
-        {
-            throw new PoolChangeException($"Cannot remove node {node}. {outdated}");
-        }
-
         await StartNodeDrainAsync(node, default, cancellationToken);
         var layout = pool.Layout;
         return layout

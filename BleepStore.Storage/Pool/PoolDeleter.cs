@@ -95,7 +95,7 @@ internal sealed class PoolDeleter(PoolContext pool)
         try
         {
             await (
-                disk is IRemoteDisk { DeletesMany: true } remote
+                disk is IRemoteDisk remote
                     ? remote.DeleteManyAsync(shards, cancellationToken).AsTask()
                     : DeleteEachAsync(disk, shards, cancellationToken)
             );

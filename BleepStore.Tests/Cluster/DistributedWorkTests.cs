@@ -16,7 +16,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Cluster;
 
-/// <summary>Nodes rebuild and delete their own shards over the peer API. The leader does that for a node of an earlier release.</summary>
+/// <summary>Nodes rebuild and delete their own shards over the peer API. The leader rebuilds for a node that accepts no such work.</summary>
 public sealed class DistributedWorkTests : IAsyncDisposable
 {
     private const int Objects = 12;
@@ -34,9 +34,9 @@ public sealed class DistributedWorkTests : IAsyncDisposable
     [Part(Parts.Slow)]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_node_rebuilds_its_shards_and_deletes_its_garbage(bool isEarlierRelease)
+    public async Task A_node_rebuilds_its_shards_and_deletes_its_garbage(bool declinesWork)
     {
-        await StartAsync(isEarlierRelease);
+        await StartAsync(declinesWork);
         await PutAsync(Objects, length: 1000);
         var written = _nodes[2].Pool.Repairer.ShardsWritten;
         foreach (var blob in _blobs)
@@ -48,20 +48,20 @@ public sealed class DistributedWorkTests : IAsyncDisposable
 
         await RepairAsync();
         _blobs.ShouldAllBe(blob => File.Exists(_nodes.FileOf(2, blob.Id)));
-        (_nodes[2].Pool.Repairer.ShardsWritten - written).ShouldBe(isEarlierRelease ? 0 : Objects);
+        (_nodes[2].Pool.Repairer.ShardsWritten - written).ShouldBe(declinesWork ? 0 : Objects);
 
         _requests.Clear();
         await DeleteAndCollectAsync();
         Enumerable.Range(0, 3).ShouldAllBe(node => !_blobs.Exists(blob => File.Exists(_nodes.FileOf(node, blob.Id))));
-        _requests.ShouldBe(isEarlierRelease ? Enumerable.Repeat("DELETE", Objects) : ["POST"]);
+        _requests.ShouldBe(["POST"]);
     }
 
     [Theory]
     [InlineData(false, "POST")]
     [InlineData(true, "GET")]
-    public async Task A_requested_search_runs_on_the_node_that_has_the_disk(bool isEarlierRelease, string method)
+    public async Task A_requested_search_runs_on_the_node_that_has_the_disk(bool declinesWork, string method)
     {
-        await StartAsync(isEarlierRelease);
+        await StartAsync(declinesWork);
         await PutAsync(3, length: 1000);
         File.Delete(_nodes.FileOf(2, _blobs[1].Id));
         _requests.Clear();
@@ -75,7 +75,7 @@ public sealed class DistributedWorkTests : IAsyncDisposable
     [Fact]
     public async Task A_search_that_fails_on_another_node_fails_the_request()
     {
-        await StartAsync(isEarlierRelease: false);
+        await StartAsync(declinesWork: false);
         _nodes[2].Disks.AcceptSearches(static (_, _) => Task.FromException(new IOException("The disk\nhangs.")));
 
         (
@@ -86,7 +86,7 @@ public sealed class DistributedWorkTests : IAsyncDisposable
     [Fact]
     public async Task A_node_lists_only_the_shards_of_the_requested_boots()
     {
-        await StartAsync(isEarlierRelease: false);
+        await StartAsync(declinesWork: false);
         await PutAsync(2, length: 1000);
         IDisk disk = _nodes.RemoteDisk(from: 0, to: 2);
 
@@ -97,7 +97,7 @@ public sealed class DistributedWorkTests : IAsyncDisposable
     [Fact]
     public async Task A_node_that_fails_to_delete_its_garbage_retries_by_itself()
     {
-        await StartAsync(isEarlierRelease: false);
+        await StartAsync(declinesWork: false);
         await PutAsync(2, length: 1000);
         var endpoints = new DiskEndpoints(_nodes[2].Disks);
         _nodes[2]
@@ -119,7 +119,7 @@ public sealed class DistributedWorkTests : IAsyncDisposable
     [Fact]
     public async Task A_list_of_deletions_that_is_too_long_deletes_nothing()
     {
-        await StartAsync(isEarlierRelease: false);
+        await StartAsync(declinesWork: false);
         await PutAsync(1, length: 1000);
         var shards = Enumerable.Repeat(new Shard(_blobs[0].Id, "", 1000), PoolDeleter.MaxShardsPerRequest + 1).ToList();
 
@@ -136,7 +136,7 @@ public sealed class DistributedWorkTests : IAsyncDisposable
     {
         await _nodes.DisposeAsync();
         _nodes = new StorageNodes(5, disksPerNode: 3);
-        await StartAsync(isEarlierRelease: false);
+        await StartAsync(declinesWork: false);
         await PutAsync(2, length: 700_000);
 
         await _nodes[0].Pool.Admin.SetCodeAsync(new(8, 3), default, Token);
@@ -154,7 +154,7 @@ public sealed class DistributedWorkTests : IAsyncDisposable
         }
     }
 
-    private async Task StartAsync(bool isEarlierRelease)
+    private async Task StartAsync(bool declinesWork)
     {
         await _nodes.StartAllAsync();
         for (var node = 1; node < _nodes.Peers.Length; node++)
@@ -171,7 +171,7 @@ public sealed class DistributedWorkTests : IAsyncDisposable
                 {
                     _requests.Enqueue(context.Request.Method);
                 }
-                else if (isEarlierRelease)
+                else if (declinesWork)
                 {
                     var (node, storeId, disks) = _nodes[2].Disks.Report();
                     return context.Response.WriteAsJsonAsync(

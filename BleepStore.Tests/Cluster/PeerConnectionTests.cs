@@ -1,10 +1,8 @@
-using System.Globalization;
 using System.Net;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Disks;
-using BleepStore.Cluster.Log;
 using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
 using BleepStore.Tests.Events.Brokers;
@@ -12,7 +10,7 @@ using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Cluster;
 
-/// <summary>Connects to a peer server that, like an older release, does not respond to position queries.</summary>
+/// <summary>Connects to a peer server.</summary>
 public sealed class PeerConnectionTests : IAsyncLifetime
 {
     private static readonly string Secret = new('s', 32);
@@ -99,36 +97,5 @@ public sealed class PeerConnectionTests : IAsyncLifetime
                 Token
             );
         }
-    }
-
-    [Fact]
-    public async Task A_node_outside_the_roster_applies_a_commit_once_a_peer_of_an_older_release_has_flushed_it()
-    {
-        var synced = 0L;
-        _server.MapRows(context =>
-        {
-            context.Response.Headers[PeerProtocol.PositionHeader] = Interlocked
-                .Increment(ref synced)
-                .ToString(CultureInfo.InvariantCulture);
-            context.Response.Headers[PeerProtocol.BytesHeader] = "0";
-            return Task.CompletedTask;
-        });
-        using var peers = new PeerReplicas(
-            _peer with
-            {
-                Id = "d",
-                Host = "127.0.0.4",
-            },
-            [_peer],
-            _certificates,
-            TimeProvider.System
-        );
-
-        await peers
-            .Positions.WaitForTurnAsync(new Roster("1 127.0.0.2:9100"u8.ToArray()), position: 2, Token)
-            .AsTask()
-            .WaitAsync(TestTimeout.Limit, Token);
-
-        Interlocked.Read(ref synced).ShouldBeGreaterThanOrEqualTo(2);
     }
 }

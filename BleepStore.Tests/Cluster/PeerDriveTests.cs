@@ -61,7 +61,6 @@ public sealed class PeerDriveTests : IAsyncLifetime
     [Fact]
     public async Task A_test_names_the_silent_drives_of_a_peer_and_fails_without_its_report()
     {
-        // Release 0.7 sends a plain report.
         var report = _nodes[1].Disks.Report();
         RespondWith(report);
         (await _nodes[0].Disks.TestDrivesAsync(Token)).ShouldBeEmpty();

@@ -48,14 +48,14 @@ public sealed class PositionLinkTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task An_older_release_or_a_different_node_reports_no_position(bool isOlderRelease)
+    public async Task A_starting_or_a_different_node_reports_no_position(bool isStarting)
     {
         var attempts = 0;
         _server.MapPosition(context =>
         {
             Interlocked.Increment(ref attempts);
             context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
-            return isOlderRelease
+            return isStarting
                 ? Task.CompletedTask
                 : PositionProtocol.ServeAsync(context, _peer with { Host = "127.0.0.2" }, NextPosition);
         });

@@ -110,7 +110,6 @@ public sealed class ActivityPageTests(ConsoleFixture bed) : ConsoleTest(bed)
         string[] lines =
         [
             """{"type":"notice","server":"a","event":"watching","count":1}""",
-            """{"type":"notice","server":"old","event":"watching"}""",
             Request + """ "time":"2026-01-02T03:04:05Z","status":403,"earlier":true}""",
             .. Enumerable.Repeat(Request + """ "time":"2026-01-02T03:04:06Z","status":200}""", 2500),
             "",
@@ -128,7 +127,6 @@ public sealed class ActivityPageTests(ConsoleFixture bed) : ConsoleTest(bed)
 
         await Page.GetByText("Showing 201 of 2,501 requests").WaitForAsync();
         (await Row("403").CountAsync()).ShouldBe(1);
-        await Page.GetByText("Earlier errors are missing for servers of an older release: old.").WaitForAsync();
     }
 
     [Fact]

@@ -27,7 +27,7 @@ internal static class LeaseFiles
 
     public static string NewLock(DateTimeOffset now) => NewFile(BackupLayout.Locks, Host, now);
 
-    /// <summary>Names a hold. Its host is random, because release 0.7.0 ends a hold of its own host whose process it cannot see.</summary>
+    /// <summary>Names a hold. Its host is random, so that the rule for abandoned locks never ends it.</summary>
     public static string NewHold(DateTimeOffset now) =>
         NewFile(BackupLayout.Snapshots, NewId(), now) + BackupLayout.HoldSuffix;
 

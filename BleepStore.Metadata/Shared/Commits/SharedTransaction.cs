@@ -30,7 +30,6 @@ internal sealed partial class SharedTransaction(
     private int _events;
     private long _startSequence;
     private bool _acceptsQueuedBlobs;
-    private int _featureLevel = ServerFeatures.Current;
 
     /// <summary>Returns the sequence number up to which the commands of all processes have committed.</summary>
     public required Func<long> Watermark { get; init; }
@@ -44,8 +43,6 @@ internal sealed partial class SharedTransaction(
 
     /// <summary>The control row, including the changes made by the commands applied so far.</summary>
     public ControlRow Control { get; private set; } = new() { StoreId = "" };
-
-    int IMetadataTransaction.FeatureLevel => isExclusive ? ServerFeatures.Current : _featureLevel;
 
     public bool HasCommandChanged =>
         rows.CommandChanged || !ReferenceEquals(Lane, _before.Lane) || !ReferenceEquals(Control, _before.Control);
@@ -313,14 +310,11 @@ internal sealed partial class SharedTransaction(
 
     /// <inheritdoc/>
     /// <remarks>Reading the list takes no optimistic lock, so that the heartbeats of different servers do not conflict.</remarks>
-    public IReadOnlyList<ServerRecord> ListServers()
-    {
-        var servers = rows.Scan(RowKeys.First(RowKind.Server), RowKeys.End(RowKind.Server))
-            .Select(row => ServerRecordEncoding.Decode(row.Value.Span))
-            .ToList();
-        _featureLevel = servers.Select(server => server.FeatureLevel).Append(ServerFeatures.Current).Min();
-        return servers;
-    }
+    public IReadOnlyList<ServerRecord> ListServers() =>
+        [
+            .. rows.Scan(RowKeys.First(RowKind.Server), RowKeys.End(RowKind.Server))
+                .Select(row => ServerRecordEncoding.Decode(row.Value.Span)),
+        ];
 
     /// <inheritdoc/>
     public void PutServer(ServerRecord server)

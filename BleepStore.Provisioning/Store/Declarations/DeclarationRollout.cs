@@ -47,7 +47,7 @@ internal sealed class DeclarationRollout(DeclarationScope scope, NodeBoot boot)
             {
                 var registered = await scope.Metadata.ListServersAsync(cancellationToken);
                 var newer = registered.Servers.FirstOrDefault(running =>
-                    running.Boot != boot.Boot && servers.DistinctBy(PlaceOf).Any(server => IsRunning(server, running))
+                    running.Boot != boot.Boot && servers.Any(server => IsRunning(server, running))
                 );
                 if (newer is not null)
                 {
@@ -60,7 +60,6 @@ internal sealed class DeclarationRollout(DeclarationScope scope, NodeBoot boot)
             var value = Encode(
                 fingerprints.Prepend(Fingerprint).Distinct().Take(1 + MaxReplaced),
                 peers
-                    .Prepend(string.Create(CultureInfo.InvariantCulture, $"{Environment.ProcessId} {_self}"))
                     .Prepend($"{Identify(Environment.ProcessId, boot.StartedAt)} {_self}")
                     .Take(MaxServerLines)
             );
@@ -85,14 +84,11 @@ internal sealed class DeclarationRollout(DeclarationScope scope, NodeBoot boot)
         return null;
     }
 
-    // A server is listed as "PROCESS@START PORT NAME", and then as "PROCESS PORT NAME", which is all that release 0.7.0 reads and writes.
+    // A server is listed as "PROCESS@START PORT NAME". Release 0.9.0 adds a second line without the start, which matches no server.
     private static bool IsRunning(string server, ServerRecord running) =>
         server.Split(' ', 3) is [var process, _, var name]
         && name == (running.Node ?? running.Name)
-        && (
-            process == Identify(running.ProcessId, running.StartedAt)
-            || process == running.ProcessId.ToString(CultureInfo.InvariantCulture)
-        );
+        && process == Identify(running.ProcessId, running.StartedAt);
 
     // Containers can share a host name and process ID.
     private static string Identify(int processId, DateTimeOffset? startedAt) =>

@@ -183,9 +183,7 @@ internal sealed class PeerFollower(ITracePeers peers, TraceWatcher watcher, Time
             }
 
             var kind = isFromStart && _reported is null ? TraceNotice.Watching : TraceNotice.Joined;
-            var lacksErrors = watcher.Filter.HasEarlierErrors && notice.Count is null;
-            var remark = lacksErrors ? " It runs a release that keeps no earlier errors." : "";
-            Report(peer, kind, $"Watching {peer.Name}.{remark}", notice.Count - delivered);
+            Report(peer, kind, $"Watching {peer.Name}.", notice.Count - delivered);
         }
 
         private void Report(TracePeer peer, string kind, string message, long? count = null)

@@ -5,7 +5,7 @@ namespace BleepStore.S3.Pipeline.Live;
 /// <summary>Selects the requests that a watcher receives. Each server applies it before it buffers or sends anything.</summary>
 /// <param name="User">A name as in <see cref="TracedRequest.User"/>, an access key or an ARN.</param>
 /// <param name="HasHttp">True to include <see cref="TracedRequest.Http"/>.</param>
-/// <param name="HasEarlierErrors">True to start with the matching <see cref="RecentErrors"/>. Release 0.4 ignores it.</param>
+/// <param name="HasEarlierErrors">True to start with the matching <see cref="RecentErrors"/>.</param>
 internal sealed record TraceFilter(
     string? Bucket = null,
     string? User = null,

@@ -16,25 +16,14 @@ internal static class DrainWaits
 
         var isWritten =
             pool.Writes.Report(layout).Disks.Contains(entry.Id)
-            || pool.DiskSet.PeerWrites.Any(peer => peer.Writes?.Disks.Contains(entry.Id) == true);
-        return FindOutdatedNode(pool)
-            ?? (isWritten ? $"The drain of disk {entry} is waiting for uploads that began before it." : null);
+            || pool.DiskSet.PeerWrites.Any(peer => peer.Writes.Disks.Contains(entry.Id));
+        return isWritten ? $"The drain of disk {entry} is waiting for uploads that began before it." : null;
     }
-
-    /// <summary>Explains that a running node neither reports its writes nor rejects the late ones, or returns null.</summary>
-    public static string? FindOutdatedNode(PoolContext pool) =>
-        pool
-            .DiskSet.PeerWrites.Where(peer => peer.Writes is null)
-            .Select(peer =>
-                $"No drain can finish while node {peer.Node} runs an earlier release, which can write to a drained disk. "
-                + "Upgrade or stop that node."
-            )
-            .FirstOrDefault();
 
     /// <summary>Returns true if no reachable node is writing to a draining disk, or can still choose it for a new write.</summary>
     public static bool IsIdle(PoolContext pool, PoolLayout layout, DiskEntry entry) =>
         Find(pool, layout, entry) is null
-        && (!layout.IsOnline(entry.Id) || pool.DiskSet.PeerWrites.All(peer => peer.Writes?.Epoch >= layout.Map.Epoch));
+        && (!layout.IsOnline(entry.Id) || pool.DiskSet.PeerWrites.All(peer => peer.Writes.Epoch >= layout.Map.Epoch));
 
     /// <summary>Returns the state that operators may rely on. A leader of an earlier release records a drain as finished too soon.</summary>
     public static DiskState StateOf(PoolContext pool, PoolLayout layout, DiskEntry entry) =>

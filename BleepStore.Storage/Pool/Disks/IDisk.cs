@@ -50,7 +50,7 @@ internal sealed record DiskStatus(string Node, string Path)
     /// <summary>The space that shards may still use, excluding the <see cref="Reserves"/>.</summary>
     public long AvailableBytes { get; init; }
 
-    /// <summary>The free space beyond <see cref="AvailableBytes"/>. A node of release 0.3 reports none.</summary>
+    /// <summary>The free space beyond <see cref="AvailableBytes"/>.</summary>
     public DiskReserves Reserves { get; init; }
 
     /// <summary>
@@ -190,8 +190,8 @@ internal interface IDiskSet : IAsyncDisposable
     /// <summary>True if a node has been added to the cluster but has not started. Such a node has no ID yet.</summary>
     bool IsExpectingNode => false;
 
-    /// <summary>The latest report of each other node that responds. It is null for a node of an earlier release.</summary>
-    IEnumerable<(string Node, WriteReport? Writes)> PeerWrites => [];
+    /// <summary>The latest report of each other node that responds.</summary>
+    IEnumerable<(string Node, WriteReport Writes)> PeerWrites => [];
 
     /// <summary>True while a peer is slow, or transfers have to wait for the link to one.</summary>
     bool IsCongested => false;

@@ -2,14 +2,11 @@ using BleepStore.Storage.Pool.Repair;
 
 namespace BleepStore.Storage.Pool.Disks;
 
-/// <summary>A disk of another node. That node can do the background work for the disk, unless it runs an earlier release.</summary>
+/// <summary>A disk of another node. That node can do the background work for the disk.</summary>
 internal interface IRemoteDisk : IDisk
 {
     /// <summary>True if the node currently accepts <see cref="RunAsync"/>.</summary>
     bool RunsRepairs { get; }
-
-    /// <summary>True if the node accepts <see cref="DeleteManyAsync"/>.</summary>
-    bool DeletesMany { get; }
 
     /// <summary>True if the node currently accepts <see cref="SearchAsync"/>.</summary>
     bool RunsSearches => false;

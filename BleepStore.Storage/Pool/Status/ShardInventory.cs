@@ -251,7 +251,7 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
         }
     }
 
-    // Each node searches its own disks. This node does that for a node of an earlier release, and for all nodes if it is read-only.
+    // Each node searches its own disks. This node does that for a node that accepts no searches, and for all nodes if it is read-only.
     private Task SearchAllNodesAsync(CancellationToken cancellationToken)
     {
         var online = _context.Layout.Disks.Where(static disk => disk.Status.IsOnline).ToList();

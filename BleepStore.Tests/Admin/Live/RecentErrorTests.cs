@@ -115,7 +115,7 @@ public sealed class RecentErrorTests
     }
 
     [Fact]
-    public async Task A_reconnection_fills_its_gap_without_duplicates_and_an_older_release_is_named()
+    public async Task A_reconnection_fills_its_gap_without_duplicates()
     {
         using var stop = new CancellationTokenSource();
         var watcher = _live.TryWatch(Earlier)!;
@@ -132,10 +132,6 @@ public sealed class RecentErrorTests
 
         var lines = await DrainAsync(watcher);
         NumbersOf(lines).ShouldBe(Enumerable.Range(0, peers.Failures - 1));
-        var old = lines.OfType<TraceNotice>().First(notice => notice.Server == "old");
-        (old.Event, old.Count, old.Message).ShouldBe(
-            ("watching", null, "Watching old. It runs a release that keeps no earlier errors.")
-        );
     }
 
     private static void Fail(LiveRequests live, int number) =>
@@ -156,7 +152,7 @@ public sealed class RecentErrorTests
         return lines;
     }
 
-    /// <summary>A server of release 0.4, and one that fails a request before, during and after each of its short connections.</summary>
+    /// <summary>A server that fails a request before, during and after each of its short connections.</summary>
     private sealed class FlakyPeers(TimeProvider time) : ITracePeers
     {
         private readonly LiveRequests _flaky = new(() => "flaky", time);
@@ -164,13 +160,7 @@ public sealed class RecentErrorTests
         public int Failures { get; private set; }
 
         public Task<TracePeer[]> ListAsync(CancellationToken cancellationToken) =>
-            Task.FromResult<TracePeer[]>([new("flaky", WatchFlakyAsync), new("old", (_, _) => WatchOld())]);
-
-        private static IAsyncEnumerable<TraceLine[]> WatchOld() =>
-            AsyncEnumerable.Repeat<TraceLine[]>(
-                [new TraceNotice(TraceNotice.Watching, "") { Time = default, Server = "old" }],
-                1
-            );
+            Task.FromResult<TracePeer[]>([new("flaky", WatchFlakyAsync)]);
 
         private async IAsyncEnumerable<TraceLine[]> WatchFlakyAsync(
             TraceFilter filter,

@@ -28,10 +28,10 @@ public sealed class StoreTraceTests : IDisposable
     public async Task Servers_of_a_shared_database_are_followed_as_they_join_and_leave()
     {
         await using var first = await StartAsync();
-        var old = new ServerRecord
+        var starting = new ServerRecord
         {
             Boot = 0,
-            Name = "old",
+            Name = "starting",
             Beat = 1,
             FeatureLevel = ServerFeatures.Current,
             Lease = TimeSpan.FromSeconds(10),
@@ -41,13 +41,13 @@ public sealed class StoreTraceTests : IDisposable
             Time = TimeProvider.System.GetUtcNow(),
             Node = 0,
             RootHighestBoot = 0,
-            Server = old,
+            Server = starting,
         };
         await first.Services.GetRequiredService<IMetadataStore>().ExecuteAsync(boot, Token);
         using var trace = await TraceClient.OpenAsync(first, "/admin/trace?bucket=photos");
         (await trace.ReadUntilAsync("event", "missing"))["message"]!
             .ToString()
-            .ShouldMatch("old#.*release without live requests");
+            .ShouldMatch("starting#.*has not announced its address");
 
         await using var second = await StartAsync();
         var name = (await trace.ReadUntilAsync("event", "joined"))["server"]!.ToString();
@@ -112,7 +112,7 @@ public sealed class StoreTraceTests : IDisposable
         await cluster.StartAsync();
         var live = cluster.Nodes[1].Server.Services.GetRequiredService<LiveRequests>();
 
-        // Release 0.3 responds like this to an unknown route.
+        // A node responds like this until it has started.
         cluster
             .Nodes[2]
             .Server.Services.GetRequiredService<ClusterNode>()
@@ -121,7 +121,7 @@ public sealed class StoreTraceTests : IDisposable
         {
             (await trace.ReadUntilAsync("server", "n2"))["message"]!
                 .ToString()
-                .ShouldContain("release without live requests");
+                .ShouldContain("may be starting");
             await TestTimeout.UntilAsync(() => live.WatcherCount == 1);
             await cluster.Nodes[1].Server.SendAsync("GET", "/photos/a");
             (await trace.ReadUntilAsync("key", "a"))["server"]!.ToString().ShouldBe("n1");

@@ -114,7 +114,7 @@ public sealed class SeveralServersStatusTests
         // Each change must show in the very next status, because an operator restarts a server on its word.
         onDisk!.Set("server.port", "mistyped");
         var name = (await ReadNextAsync(StatusKinds.RestartWouldFail)).Servers.ShouldHaveSingleItem();
-        disguise.IsOlder = true;
+        disguise.OmitsReport = true;
         (await ReadNextAsync(StatusKinds.ServerUnknown)).BlocksRestart.ShouldBeFalse();
         disguise.IsSilent = true;
         var view = await first.Server.ReadOverviewAsync();
@@ -133,10 +133,10 @@ public sealed class SeveralServersStatusTests
         }
     }
 
-    /// <summary>Makes a server's heartbeats look like those of release 0.4.0, or keeps them from arriving.</summary>
+    /// <summary>Removes the report from a server's heartbeats, or keeps them from arriving.</summary>
     private sealed class Disguise : IHeartbeatPart
     {
-        public bool IsOlder { get; set; }
+        public bool OmitsReport { get; set; }
 
         public bool IsSilent { get; set; }
 
@@ -147,7 +147,7 @@ public sealed class SeveralServersStatusTests
                 throw new IOException("The heartbeat was lost.");
             }
 
-            return IsOlder ? heartbeat with { Report = null } : heartbeat;
+            return OmitsReport ? heartbeat with { Report = null } : heartbeat;
         }
 
         public void Observe(ServerRecord own, ImmutableArray<ServerRecord> peers) { }

@@ -2,7 +2,6 @@ using BleepStore.Admin.Observability.Health;
 using BleepStore.Admin.Status;
 using BleepStore.Api.CommandLine;
 using BleepStore.Cli;
-using BleepStore.Cluster;
 using BleepStore.Metadata.Records;
 using BleepStore.Tests.Cluster;
 using BleepStore.Tests.EndToEnd.Documentation;
@@ -114,18 +113,6 @@ public sealed class StatusKindTests
         var safety = RestartSafety.Decide(cluster.Findings, cluster.Nodes.Length, cluster, spareNodes);
 
         (safety.IsSafe, safety.InterruptsService).ShouldBe((isSafe, interrupts));
-    }
-
-    [Fact]
-    public void A_node_of_an_earlier_release_has_its_problems_listed_and_the_rest_shown_as_unknown()
-    {
-        ClusterStatus cluster = ClusterAssessmentTests.Assess("ok ok backup-failed");
-
-        var server = KnownServer.Of(cluster.Nodes[2]);
-
-        (server.Version, server.Restart).ShouldBe((null, KnownServer.Unknown));
-        server.Findings.ShouldHaveSingleItem().Code.ShouldBe("server_unknown");
-        cluster.Findings.Single(finding => finding.IsProblem).Servers.ShouldBe([server.Name]);
     }
 
     [Fact]

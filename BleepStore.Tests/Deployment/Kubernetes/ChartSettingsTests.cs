@@ -6,29 +6,6 @@ public sealed class ChartSettingsTests(KubernetesApi api) : IClassFixture<Kubern
     private const string Target = "config: {backup: {target: /mnt}}";
     private const string Monitor = "monitoring: {serviceMonitor: {enabled: true}}";
 
-    [Fact]
-    [Part(Parts.Cluster)]
-    public async Task Prometheus_keeps_the_admin_token_until_the_pods_have_the_metrics_token()
-    {
-        var release = await api.CreateReleaseAsync("scrapes");
-
-        (await ApplyAsync(Monitor + "\nimage: {tag: 0.8.0}")).ShouldBe("admin-token");
-        (await ApplyAsync(Monitor)).ShouldBe("admin-token");
-        var template = await ReadPodsAsync();
-        (await ApplyAsync(Monitor)).ShouldBe("metrics-token");
-        (await ReadPodsAsync()).ShouldBe(template);
-
-        async Task<string?> ApplyAsync(string values)
-        {
-            await release.ApplyAsync(values);
-            var endpoint = (await release.GetAsync("servicemonitors"))["spec"]!["endpoints"]![0]!;
-            return (string?)endpoint["authorization"]!["credentials"]!["key"];
-        }
-
-        async Task<string> ReadPodsAsync() =>
-            $"{(await release.GetAsync("statefulsets"))["spec"]!["template"]}{(await release.GetAsync("secrets", "bleepstore-metrics"))["data"]}";
-    }
-
     [Theory]
     [Part(Parts.Processes)]
     [InlineData(Target, @"backup:\s+target: /mnt\s+logging:")]
@@ -51,7 +28,7 @@ public sealed class ChartSettingsTests(KubernetesApi api) : IClassFixture<Kubern
         "backend-protocol: HTTPS"
     )]
     [InlineData(Monitor, "credentials: .*key: metrics-token")]
-    [InlineData(Monitor + "\nimage: {tag: 0.8.0}", "credentials: .*key: admin-token")]
+    [InlineData(Monitor + "\nimage: {tag: 0.9.0}", "credentials: .*key: metrics-token")]
     [InlineData(Monitor + "\nauth: {existingSecret: a}", "credentials: .*key: admin-token")]
     [InlineData(Monitor + "\nauth: {existingSecret: a, metricsTokenKey: own}", "credentials: .*key: .own.")]
     public async Task The_values_reach_the_manifests(string values, string expected) =>

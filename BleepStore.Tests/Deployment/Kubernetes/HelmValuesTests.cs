@@ -125,6 +125,7 @@ public sealed class HelmValuesTests(KubernetesApi api) : IClassFixture<Kubernete
         "/tags/site",
         "/aws/prefix"
     )]
+    [InlineData("image: {tag: 0.8.0}", "0.9.0 or later")]
     public async Task Invalid_values_are_rejected(string values, params string[] messages)
     {
         var error = await Assert.ThrowsAsync<ToolFailedException>(() =>
@@ -140,8 +141,6 @@ public sealed class HelmValuesTests(KubernetesApi api) : IClassFixture<Kubernete
     [Part(Parts.Processes)]
     [InlineData("mode: cluster", "type: RollingUpdate", "subPath:")]
     [InlineData("{mode: cluster, cluster: {updateStrategy: OnDelete}}", "type: OnDelete", "partition:")]
-    [InlineData("{mode: cluster, image: {tag: 0.4.0}}", "type: OnDelete", "BLEEPSTORE_CONFIG")]
-    [InlineData("{image: {tag: 0.4.0}}", "subPath: bleepstore.yaml", "helm.sh/hook: test")]
     [InlineData("maintenance: {enabled: true}", "sleep infinity", "containerPort:")]
     [InlineData("{mode: cluster, maintenance: {singleNode: true}}", "replicas: 1", "id: bleepstore-1")]
     [InlineData("tls: {existingSecret: own}", "https://bleepstore-console:9001", "BLEEPSTORE_ROLLOUT_REVISION")]

@@ -222,9 +222,9 @@ public sealed class AgreementTests : StoreTest<ObservedEngine>
 
     [Fact]
     [Part(Parts.Slow)]
-    public async Task A_leader_of_an_earlier_release_raises_no_alarm()
+    public async Task A_leader_that_reports_no_settings_or_jobs_raises_no_alarm()
     {
-        await using var leader = await StartAsync("a", isEarlierRelease: true);
+        await using var leader = await StartAsync("a", reportsNothing: true);
         await using var other = await StartAsync("b", Ldap);
         using var sync = other.Track(DirectorySync.JobName);
 
@@ -310,7 +310,7 @@ public sealed class AgreementTests : StoreTest<ObservedEngine>
         await server.Heartbeat.StopAsync(Cancellation);
     }
 
-    private async Task<Server> StartAsync(string node, string yaml = "", bool isEarlierRelease = false)
+    private async Task<Server> StartAsync(string node, string yaml = "", bool reportsNothing = false)
     {
         _time.Advance(TimeSpan.FromTicks(1));
         var store = Engine.Open(new SharedStoreOptions { Time = _time });
@@ -335,7 +335,7 @@ public sealed class AgreementTests : StoreTest<ObservedEngine>
             _time,
             NullLogger<SettingsAgreement>.Instance
         );
-        IHeartbeatPart[] parts = isEarlierRelease ? [] : [jobs, settings];
+        IHeartbeatPart[] parts = reportsNothing ? [] : [jobs, settings];
         var rejoiner = new Rejoiner(store, boot, new BlobIdSource(0, boot.Boot), _time);
         var heartbeat = new Heartbeat(
             store,

@@ -67,26 +67,6 @@ public sealed class HeartbeatTests : StoreTest<ObservedEngine>
     }
 
     [Fact]
-    public async Task A_leader_of_an_earlier_release_keeps_its_longer_lease()
-    {
-        await using var older = Engine.Open();
-        await older.ExecuteAsync(
-            new ReportServer
-            {
-                Time = Now(),
-                Server = new ServerRecord { Boot = 100, Beat = 1 },
-            },
-            Cancellation
-        );
-        await using var server = await StartAsync();
-
-        await RunAsync(seconds: 27, server);
-        server.Heartbeat.IsLeader.ShouldBeFalse();
-        await RunAsync(seconds: 6, server);
-        server.Heartbeat.IsLeader.ShouldBeTrue();
-    }
-
-    [Fact]
     public async Task A_restarted_node_replaces_its_earlier_server_at_once()
     {
         await using var killed = await StartAsync("a");
@@ -261,7 +241,7 @@ public sealed class HeartbeatTests : StoreTest<ObservedEngine>
     }
 
     [Fact]
-    public async Task A_peer_of_an_earlier_release_does_not_count_as_unimpaired()
+    public async Task A_peer_without_a_lease_does_not_count_as_unimpaired()
     {
         await using var older = Engine.Open();
         await using var server = await StartAsync();

@@ -74,19 +74,6 @@ public sealed class RestartReportTests : IAsyncDisposable
     }
 
     [Fact]
-    public void The_report_of_an_older_node_gets_an_action()
-    {
-        var report = RestartReport.Parse(
-            """{"result":"fails","failures":[{"step":"storage","message":"m","starts":false}],"warnings":[],"expiries":[]}"""
-        );
-
-        report.Failures.ShouldHaveSingleItem().Action.ShouldBe(RestartStep.Storage.Action);
-        report.PendingSettings.ShouldBeEmpty();
-        report.Effects.ShouldBeEmpty();
-        report.Files.ShouldBeEmpty();
-    }
-
-    [Fact]
     public async Task A_ready_file_that_cannot_be_written_is_a_failure()
     {
         _bed.Configure = options => options.ReadyFile = _bed.PathOf("run", "ready");

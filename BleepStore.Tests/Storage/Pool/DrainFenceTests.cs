@@ -187,15 +187,15 @@ public sealed class DrainFenceTests : PoolTest
     }
 
     [Fact]
-    public async Task No_disk_counts_as_drained_while_a_node_of_an_earlier_release_runs()
+    public async Task A_disk_that_was_recorded_as_drained_too_soon_still_counts_as_draining()
     {
         await StartAsync("abcd");
-        PeerWrites = [("c", null)];
+        PeerWrites = [("c", WriteReport.None with { Disks = [Disks[0].Id] })];
         await Pool.Admin.DrainAsync(Disks[0].Id, new(IsDryRun: false, IsForced: true), Cancellation);
         await SettleAsync();
         Pool.Context.Layout.FindEntry(Disks[0].Id)!.State.ShouldBe(DiskState.Draining);
 
-        // That node would record the drain as finished if it were the leader.
+        // The leader of an earlier release may have left this state.
         await Pool.Context.UpdateAsync(
             map => map.With(map.Find(Disks[0].Id)! with { State = DiskState.Drained }),
             Cancellation
@@ -204,8 +204,7 @@ public sealed class DrainFenceTests : PoolTest
         State.ShouldBe(DiskState.Draining);
         (await MoveObstacles.ListAsync(Pool.Context, Cancellation))
             .ShouldHaveSingleItem()
-            .ShouldContain("node c runs an earlier release");
-        await Should.ThrowAsync<PoolChangeException>(async () => await Pool.Admin.DrainNodeAsync("a", Cancellation));
+            .ShouldContain("waiting for uploads that began before it");
     }
 
     private async Task DrainAsync()

@@ -12,7 +12,7 @@ internal sealed class MemoryDiskSet : IDiskSet
 
     public bool IsExpectingNode { get; set; }
 
-    public IEnumerable<(string Node, WriteReport? Writes)> PeerWrites { get; set; } = [];
+    public IEnumerable<(string Node, WriteReport Writes)> PeerWrites { get; set; } = [];
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 }

@@ -17,8 +17,6 @@ internal sealed class PeerDisk(IDisk disk, Func<RepairJob, CancellationToken, Va
 
     public bool RunsRepairs => run is not null;
 
-    public bool DeletesMany => true;
-
     /// <summary>Stands for the node's search handler. Null for a node that accepts no searches.</summary>
     public Func<IReadOnlyList<DiskId>, CancellationToken, Task>? Search { get; init; }
 

@@ -51,7 +51,7 @@ public abstract class PoolTest : StoreTest<MemoryEngine>
         set => _set.IsExpectingNode = value;
     }
 
-    private protected IEnumerable<(string Node, WriteReport? Writes)> PeerWrites
+    private protected IEnumerable<(string Node, WriteReport Writes)> PeerWrites
     {
         get => _set.PeerWrites;
         set => _set.PeerWrites = value;

@@ -91,9 +91,8 @@ public sealed class ReaderHoldTests : BackupTest
         await VerifyAsync(snapshots: 2);
     }
 
-    // Release 0.7.0 applies the rule for locks to holds too.
     [Fact]
-    public void A_hold_never_looks_abandoned_to_the_previous_release() =>
+    public void A_hold_never_looks_like_an_abandoned_lock() =>
         LeaseFiles.IsAbandonedLock(LeaseFiles.NewHold(DateTimeOffset.UnixEpoch)).ShouldBeFalse();
 
     [Fact]

@@ -10,7 +10,6 @@ export function coverage() {
 
   // Maps each server to the reason that its requests are missing, or to undefined.
   const servers = new Map(),
-    withoutHistory = new Set(),
     gaps = [];
   let outage,
     listFailure,
@@ -24,11 +23,7 @@ export function coverage() {
 
   function apply({ event, server, message, count: entries }) {
     const now = clock.format(Date.now());
-    if (event === 'watching' || event === 'joined') {
-      servers.set(server, undefined);
-      if (entries === undefined) withoutHistory.add(server);
-      else withoutHistory.delete(server);
-    }
+    if (event === 'watching' || event === 'joined') servers.set(server, undefined);
     if (event === 'joined') noteGap(`The requests of ${server} are included since ${now}.`);
     if (event === 'missing') servers.set(server, message);
     if (event === 'left' && servers.delete(server)) noteGap(`${server} left the store at ${now}.`);
@@ -64,9 +59,7 @@ export function coverage() {
       const missing = [...servers.values()].filter(Boolean),
         [look, state, text] = describe(isPaused, servers.size - missing.length);
       const lost = dropped > 0 && `${count(dropped, 'request')} arrived too fast to be shown or charted. Use a filter.`;
-      const older = [...withoutHistory].filter(server => servers.has(server)),
-        unkept = older.length > 0 && `Earlier errors are missing for servers of an older release: ${older.join(', ')}.`;
-      const warnings = [outage?.message, listFailure, ...missing, unkept, lost, ...gaps].filter(Boolean).map(visible);
+      const warnings = [outage?.message, listFailure, ...missing, lost, ...gaps].filter(Boolean).map(visible);
 
       // Screen readers announce every change.
       const content = JSON.stringify([state, look, text, warnings]);

@@ -12,13 +12,6 @@ const HEALTH = {
   unavailable: ['bad', 'alert', 'Unavailable', 'The server is not ready for requests.'],
 };
 
-/** Returns the findings, worst first. During an upgrade, a server of release 0.4.0 can respond, which sends only texts. */
-const findingsOf = ({ findings, problems, warnings }) =>
-  findings ?? [
-    ...problems.map(message => ({ severity: 'error', servers: [], message })),
-    ...warnings.map(message => ({ severity: 'warning', servers: [], message })),
-  ];
-
 export const state = ({ admin, signal }) =>
   live(() => admin('GET', '/admin/overview', { signal }), render, signal, 5000);
 
@@ -60,7 +53,7 @@ function findings(title, all, look) {
 
 function render(overview) {
   const { server, redundancy, backlog, disks, cluster } = overview;
-  const all = problemsOf(findingsOf(overview), overview.servers?.length > 1),
+  const all = problemsOf(overview.findings, overview.servers.length > 1),
     problems = all.filter(problem => !problem.isWarning),
     warnings = all.filter(problem => problem.isWarning);
   const details = h('a', { href: href('server/*part', { part: 'disks' }), 'data-action': 'disks' }, 'View disks');

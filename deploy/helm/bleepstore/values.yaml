@@ -94,7 +94,7 @@ cluster:
   # "required" keeps the pods on separate Kubernetes nodes. Use "preferred" only for testing.
   antiAffinity: required
   # "RollingUpdate" replaces each pod once the previous one has caught up. With "OnDelete", you delete each pod yourself.
-  # Defaults to "RollingUpdate", unless image.tag names a release before 0.5.0.
+  # Defaults to "RollingUpdate".
   updateStrategy: ""
   # The DNS domain of the Kubernetes cluster. Cannot be changed after installation.
   domain: cluster.local

@@ -29,7 +29,7 @@ internal sealed class SimulatedDiskSet(ClusterSimulation run, SimulatedNode owne
 
     public Func<WriteReport> ReportWrites { get; private set; } = static () => WriteReport.None;
 
-    public IEnumerable<(string Node, WriteReport? Writes)> PeerWrites =>
+    public IEnumerable<(string Node, WriteReport Writes)> PeerWrites =>
         _links
             .Where(link => link.IsOnline && run.Scenario.Removed != PoolRule.DrainFence)
             .Select(link => (link.Node, link.Writes));

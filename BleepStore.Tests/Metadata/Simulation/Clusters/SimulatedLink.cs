@@ -27,7 +27,7 @@ internal sealed class SimulatedLink(ClusterSimulation run, SimulatedNode owner, 
 
     public bool IsOnline => _peer is not null;
 
-    public WriteReport? Writes { get; private set; }
+    public WriteReport Writes { get; private set; } = new(0, []);
 
     public bool RunsRepairs { get; private set; }
 

@@ -17,8 +17,6 @@ internal sealed class SimulatedRemoteDisk(DiskId id, SimulatedLink link) : IRemo
 
     public bool RunsSearches => link.RunsRepairs;
 
-    public bool DeletesMany => true;
-
     public async ValueTask<string> WriteAsync(
         BlobId shard,
         Stream content,

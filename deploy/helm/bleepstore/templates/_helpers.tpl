@@ -71,13 +71,8 @@ bleepstore/{{ .Release.Namespace }}/{{ include "bleepstore.fullname" . }}
 {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
 {{- end }}
 
-{{/* Not empty if the values pin a release before 0.5.0, which knows neither BLEEPSTORE_CONFIG nor BLEEPSTORE_ROLLOUT_REVISION. */}}
-{{- define "bleepstore.isOldImage" -}}
-{{ if regexMatch "^v?0[.][0-4][.]" (.Values.image.tag | default "") }}true{{ end }}
-{{- end }}
-
 {{- define "bleepstore.updateStrategy" -}}
-{{ .Values.cluster.updateStrategy | default (empty (include "bleepstore.isOldImage" .) | ternary "RollingUpdate" "OnDelete") }}
+{{ .Values.cluster.updateStrategy | default "RollingUpdate" }}
 {{- end }}
 
 {{/* Not empty if the pods run without their server. */}}

@@ -159,9 +159,6 @@ terminationMessagePolicy: FallbackToLogsOnError
 volumeMounts:
   # Without subPath, so that the restart check reads the configuration that the next start would.
   - {name: config, mountPath: /app/chart, readOnly: true}
-  {{- if include "bleepstore.isOldImage" . }}
-  - {name: config, mountPath: /app/bleepstore.yaml, subPath: bleepstore.yaml, readOnly: true}
-  {{- end }}
   - {name: data, mountPath: /app/data}
   - {name: tmp, mountPath: /tmp}
   {{- range until (include "bleepstore.driveCount" . | int) }}
@@ -196,7 +193,6 @@ volumeMounts:
 {{- define "bleepstore.env" -}}
 {{- $keys := include "bleepstore.keysSecret" . | quote -}}
 {{ include "bleepstore.credentials" . }}
-{{- if not (include "bleepstore.isOldImage" .) }}
 # Commands that run with "kubectl exec" then need no options.
 - {name: BLEEPSTORE_CONFIG, value: /app/chart/bleepstore.yaml}
 {{- if eq .Values.mode "cluster" }}
@@ -204,9 +200,8 @@ volumeMounts:
   valueFrom:
     fieldRef: {fieldPath: "metadata.labels['controller-revision-hash']"}
 {{- end }}
-{{- end }}
 {{- with include "bleepstore.metricsToken" . }}
-- name: {{ include "bleepstore.metricsTokenVariable" $ }}
+- name: BLEEPSTORE_DEFAULT__OBSERVABILITY__METRICS_TOKEN
   valueFrom:
     secretKeyRef: {{ . }}
 {{- end }}

@@ -12,6 +12,9 @@ mode={{ .Values.mode }}{{ if eq .Values.mode "cluster" }}, cluster.domain={{ .Va
 {{- if contains ":" (base .Values.image.repository) -}}
   {{- println "image.repository must not include a tag or digest. Set image.tag to TAG or TAG@DIGEST." -}}
 {{- end -}}
+{{- if regexMatch "^v?0[.][0-8][.]" (.Values.image.tag | default "") -}}
+  {{- println "This chart needs an image of release 0.9.0 or later. Raise image.tag, or use the chart of the image's release." -}}
+{{- end -}}
 {{- $ports := list (int64 .Values.ports.s3) (int64 .Values.ports.console) -}}
 {{- range until (eq .Values.mode "cluster" | ternary 3 0) -}}
   {{- $ports = append $ports (add $.Values.ports.cluster .) -}}

@@ -11,8 +11,8 @@ spec:
   podManagementPolicy: Parallel
   {{- if eq .Values.mode "cluster" }}
   replicas: {{ include "bleepstore.nodeCount" . }}
-  # Gives load balancers time to add a pod before the next one stops. An old image is also ready before it has caught up.
-  minReadySeconds: {{ empty (include "bleepstore.isOldImage" .) | ternary 10 30 }}
+  # Gives load balancers time to add a pod before the next one stops.
+  minReadySeconds: 10
   updateStrategy:
     type: {{ include "bleepstore.updateStrategy" . }}
     {{- if eq (include "bleepstore.updateStrategy" .) "RollingUpdate" }}

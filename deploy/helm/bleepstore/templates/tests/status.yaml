@@ -1,4 +1,3 @@
-{{- if not (include "bleepstore.isOldImage" .) }}
 {{- $name := include "bleepstore.fullname" . }}
 {{- $scheme := include "bleepstore.scheme" . }}
 {{- $config := include "bleepstore.config" . | fromYaml }}
@@ -85,4 +84,3 @@ spec:
       secret:
         secretName: {{ quote $secret }}
     {{- end }}
-{{- end }}
