@@ -18,7 +18,7 @@ internal sealed class BucketComparison(
     RemoteBucket source,
     RemoteBucket target,
     RemoteSettings settings,
-    ImportReview? review
+    ImportReview review
 )
 {
     public const string NotCompared = "not compared";
@@ -37,7 +37,7 @@ internal sealed class BucketComparison(
         var source = await RemoteBucket.OpenAsync(run.Source, mapping.Source, mapping.Prefix, cancellationToken);
         var target = await RemoteBucket.OpenAsync(run.Target, mapping.Target, mapping.Prefix, cancellationToken);
         var bucket = new TargetBucket(run.Target, mapping.Target);
-        var server = await bucket.DescribeServerAsync(cancellationToken);
+        var server = await bucket.DescribeTargetAsync(cancellationToken);
         var settings = await RemoteSettings.ReadAsync(source, mapping.Target, server, cancellationToken);
         var review = ImportReview.Create(settings, bucket, server, run.Time.GetUtcNow());
         var comparison = new BucketComparison(run, source, target, settings, review);
@@ -51,7 +51,7 @@ internal sealed class BucketComparison(
             cancellationToken
         );
         await run.ForEachKeyAsync(keys, pair => comparison.CompareAsync(pair, cancellationToken), cancellationToken);
-        review?.Report(run.Progress, mapping.Source, "different");
+        review.Report(run.Progress, mapping.Source, "different");
         comparison._hiddenLocks.Report(run.Progress);
     }
 
@@ -110,7 +110,7 @@ internal sealed class BucketComparison(
         }
     }
 
-    private AccessControlList AsShown(AccessControlList acl) => review?.AsShown(acl) ?? acl;
+    private AccessControlList AsShown(AccessControlList acl) => review.AsShown(acl);
 
     // An import keeps a setting that only the target has, unless an earlier run brought it. A quota can be the target's default.
     private void ReportSetting(ImportedSetting setting, bool isOnlyInTarget, DescribedBucket? access)
@@ -199,7 +199,7 @@ internal sealed class BucketComparison(
         {
             await _hiddenLocks.DetectAsync(entry.Version, original.Record.Lock, cancellationToken);
             run.Progress.Add(ImportCount.Compared);
-            review?.Add(original.Record, imported.Record, copy.IsLatest);
+            review.Add(original.Record, imported.Record, copy.IsLatest);
             original = original with { Record = original.Record with { Acl = AsShown(original.Record.Acl) } };
             run.Progress.Add(ImportCount.Bytes, entry.Version.Size);
             if (ListDifferences(original, imported).ToList() is [_, ..] names)

@@ -15,7 +15,7 @@ internal sealed class BucketImport(
     RemoteBucket source,
     TargetBucket target,
     SettingsResponse bucket,
-    ImportReview? review,
+    ImportReview review,
     HiddenLocks hiddenLocks,
     CopiedLocks locks
 )
@@ -59,7 +59,7 @@ internal sealed class BucketImport(
         // Write nothing to the target before verifying that the source can be read.
         var source = await RemoteBucket.OpenAsync(run.Source, mapping.Source, mapping.Prefix, cancellationToken);
         var target = new TargetBucket(run.Target, mapping.Target);
-        var server = await target.DescribeServerAsync(cancellationToken);
+        var server = await target.DescribeTargetAsync(cancellationToken);
         var settings = await RemoteSettings.ReadAsync(source, mapping.Target, server, cancellationToken);
         run.NoteSource(source);
         source.DecodesMetadata = !(source.IsMinio && server.IsMinioMode);
@@ -96,7 +96,7 @@ internal sealed class BucketImport(
         }
         finally
         {
-            review?.Report(run.Progress, mapping.Source, "not preserved");
+            review.Report(run.Progress, mapping.Source, "not preserved");
             import.ReportLocks();
         }
 
@@ -524,11 +524,8 @@ internal sealed class BucketImport(
         CancellationToken cancellationToken
     )
     {
-        if (review is not null)
-        {
-            var predicted = await review.AddAsync(version, isCopied: result == ImportCount.Copied, cancellationToken);
-            losses.AddRange(run.Options.IsDryRun ? predicted : []);
-        }
+        var predicted = await review.AddAsync(version, isCopied: result == ImportCount.Copied, cancellationToken);
+        losses.AddRange(run.Options.IsDryRun ? predicted : []);
 
         _progress.Add(result);
         _progress.Add(ImportCount.Bytes, result == ImportCount.Copied ? version.Source.Size : 0);

@@ -28,13 +28,12 @@ internal sealed class ImportReview
         _hasPolicy = source.Documents.GetValueOrDefault(ImportedSetting.Policy) is not null;
     }
 
-    /// <summary>Returns null if the target runs a release before 0.9, which does not describe its access rules.</summary>
-    public static ImportReview? Create(
+    public static ImportReview Create(
         RemoteSettings source,
         TargetBucket target,
         SettingsResponse bucket,
         DateTimeOffset now
-    ) => bucket.Access is { } access ? new ImportReview(source, target, access, now) : null;
+    ) => new(source, target, bucket.Access!, now);
 
     /// <summary>Reviews a version that an import has copied, updated or found. Returns the losses that only a real run learns from the server.</summary>
     public async Task<List<string>> AddAsync(VersionPlan plan, bool isCopied, CancellationToken cancellationToken)

@@ -28,6 +28,15 @@ internal sealed class TargetBucket(S3Endpoint endpoint, string name)
     public Task<SettingsResponse> DescribeServerAsync(CancellationToken cancellationToken) =>
         DescribeServerAsync([], cancellationToken);
 
+    /// <summary>Describes the server into which an import writes. Unlike a source, it must be able to describe its access rules.</summary>
+    public async Task<SettingsResponse> DescribeTargetAsync(CancellationToken cancellationToken)
+    {
+        var server = await DescribeServerAsync(cancellationToken);
+        return server.Access is null
+            ? throw new InvalidDataException("The target runs a release before 0.9.0. Upgrade it, and then import again.")
+            : server;
+    }
+
     /// <summary>Also asks which of these accounts the server lacks.</summary>
     public Task<SettingsResponse> DescribeServerAsync(string[] accounts, CancellationToken cancellationToken)
     {

@@ -120,16 +120,16 @@ internal sealed record SettingsResponse(
     bool IsMinioMode
 )
 {
-    /// <summary>The storage classes that a lifecycle transition can name. Null from a release without tiers.</summary>
+    /// <summary>The storage classes that a lifecycle transition can name.</summary>
     public string[]? TierClasses { get; init; }
 
-    /// <summary>The storage class that selects each tier, by the tier's uppercase name. Null from a release before 0.4.</summary>
+    /// <summary>The storage class that selects each tier, by the tier's uppercase name.</summary>
     public Dictionary<string, string>? ClassesByTier { get; init; }
 
-    /// <summary>In a dry run, how much more object data fits. Null if the storage is unbounded, and from a release before 0.6.</summary>
+    /// <summary>In a dry run, how much more object data fits. Null if the storage is unbounded.</summary>
     public long? AvailableBytes { get; init; }
 
-    /// <summary>The bucket as the request leaves it, or would in a real run. Null from a release before 0.9.</summary>
+    /// <summary>The bucket as the request leaves it, or would in a real run. Null from a source of a release before 0.9.</summary>
     public DescribedBucket? Access { get; init; }
 
     public string[]? UnknownAccounts { get; init; }

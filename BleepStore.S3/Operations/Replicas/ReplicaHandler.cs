@@ -41,7 +41,7 @@ internal sealed class ReplicaHandler(
                 cancellationToken
             );
             return ImportProtocol.Respond(
-                new ReplicaReply { Versions = [ReplicaProtocol.Version], IsSource = isSource },
+                new ReplicaReply { Versions = [ReplicaProtocol.Version], FeatureLevel = ServerFeatures.Current, IsSource = isSource },
                 ReplicaJson.Default.ReplicaReply
             );
         }

@@ -16,7 +16,7 @@ internal sealed record ReplicaMessage
 
     public ReplicaVersion? Version { get; init; }
 
-    /// <summary>The only attributes that an update applies. Null for the whole state. Releases before 0.9 ignore it.</summary>
+    /// <summary>The only attributes that an update applies. Null for the whole state.</summary>
     public VersionAttributes? Changes { get; init; }
 
     /// <summary>The version to remove or to hash, or the one after which a listing continues.</summary>
@@ -25,7 +25,7 @@ internal sealed record ReplicaMessage
     /// <summary>The order of the version to remove. It tells one null version from another.</summary>
     public long Order { get; init; }
 
-    /// <summary>True if the destination reported <see cref="Order"/> as <see cref="ReplicaReply.NullOrder"/>. Releases before 0.6 ignore it.</summary>
+    /// <summary>True if the destination reported <see cref="Order"/> as <see cref="ReplicaReply.NullOrder"/>.</summary>
     public bool IsReceipt { get; init; }
 
     /// <summary>True if the removal brought no object back at the source.</summary>
@@ -65,6 +65,9 @@ internal sealed record ReplicaReply
     /// <summary>The protocol versions that the server accepts.</summary>
     public int[]? Versions { get; init; }
 
+    /// <summary>The server's <see cref="ServerRecord.FeatureLevel"/>, next to <see cref="Versions"/>. Zero from release 0.9.0 and earlier.</summary>
+    public int FeatureLevel { get; init; }
+
     public bool HasObjectLock { get; init; }
 
     /// <summary>True if <see cref="ReplicaProtocol.OriginParameter"/> identifies the bucket that responds.</summary>
@@ -73,7 +76,7 @@ internal sealed record ReplicaReply
     /// <summary>The bucket's <see cref="ReplicationDestination.Origin"/>.</summary>
     public string? Origin { get; init; }
 
-    /// <summary>Whether the version decides what a GET returns. Null from a release that lacks <see cref="ReplicaProtocol.Promote"/>.</summary>
+    /// <summary>Whether the version decides what a GET returns. Null if the reply is not about a stored version.</summary>
     public bool? IsCurrent { get; init; }
 
     /// <summary>True if there was no version to update.</summary>
@@ -82,7 +85,7 @@ internal sealed record ReplicaReply
     /// <summary>True if the version was already stored, so its tags, ACL and lock were not written.</summary>
     public bool WasPresent { get; init; }
 
-    /// <summary>The order by which a removal must name a null version that was already stored. Null from a release before 0.5.</summary>
+    /// <summary>The order by which a removal must name a null version that was already stored.</summary>
     public long? NullOrder { get; init; }
 
     /// <summary>True if that null version did not arrive by replication, so its removal needs <see cref="ReplicaMessage.IsReceipt"/>.</summary>
@@ -91,7 +94,7 @@ internal sealed record ReplicaReply
     /// <summary>True if Object Lock prevented the removal.</summary>
     public bool IsLocked { get; init; }
 
-    /// <summary>Whether the key has a current object after a removal that is not the sender's replica. False from a release before 0.6.</summary>
+    /// <summary>Whether the key has a current object after a removal that is not the sender's replica.</summary>
     public bool ServesOther { get; init; }
 
     /// <summary>What the destination did not keep, if anything.</summary>
@@ -99,7 +102,7 @@ internal sealed record ReplicaReply
 
     public string? UploadId { get; init; }
 
-    /// <summary>The parts that a started upload already has. Null if the server cannot resume uploads.</summary>
+    /// <summary>The parts that a started upload already has.</summary>
     public ReplicaPart[]? Parts { get; init; }
 
     public ReplicaVersion[]? Listing { get; init; }

@@ -33,10 +33,6 @@ internal sealed class BleepStoreBucket(
         + "and may exist nowhere else. To serve it on both sides, copy it to this bucket. To check the key again, run "
         + "'bleepstore replication backfill'.";
 
-    private const string CannotPromote =
-        "The destination runs a release that cannot make an older version current. Upgrade it and run "
-        + "'bleepstore replication resync'.";
-
     public async Task<DeliveryResult> SendAsync(ReplicaJob job, Delivery delivery)
     {
         SourceVersions.RequireReplicable(job.Version);
@@ -190,16 +186,6 @@ internal sealed class BleepStoreBucket(
         var needsReceipt = reply.IsSeeded || reply.NullOrder != job.Version.Order;
         var receipt = needsReceipt && reply.NullOrder is { } order ? VersionIds.Of(order, salt: 0) : null;
         var done = DeliveryResult.Done with { Reason = reply.Note, Receipt = receipt };
-        if (reply is { IsMissing: false, IsCurrent: null })
-        {
-            return job is { Withdrawn: not null, ReplicatesDeletes: false }
-                ? done with
-                {
-                    Difference = CannotPromote,
-                }
-                : done;
-        }
-
         var now = time.GetUtcNow();
         var needsPromotion = reply is { IsMissing: false, IsCurrent: false } && job.MakesCurrent;
         var history = needsPromotion
@@ -256,7 +242,6 @@ internal sealed class BleepStoreBucket(
 
     private async Task<ReplicaReply> UpdateAsync(ReplicaJob job, ReplicaMessage message, Delivery delivery)
     {
-        // A release before 0.9 would apply the whole state for an empty list.
         var onlyFinds = job.IsAddOnly || job.Changes == VersionAttributes.None;
         delivery.IsOrderAtRisk = !onlyFinds;
         var update = message with { Changes = job.Changes };
@@ -277,36 +262,16 @@ internal sealed class BleepStoreBucket(
                 time
             );
 
-            // A server that cannot resume uploads also cannot store every version that was split.
-            if (whole is null || started.Parts is not null)
+            var parts = whole is null ? ranges : SourceRange.Split(job);
+
+            // An upload cannot drop parts, so one that began with small parts continues with them.
+            if (whole is not null && started.Parts?.Length > parts.Count)
             {
-                var parts = whole is null ? ranges : SourceRange.Split(job);
-
-                // An upload cannot drop parts, so one that began with small parts continues with them.
-                if (whole is not null && started.Parts?.Length > parts.Count)
-                {
-                    parts = SourceRange.Split(job.InSmallParts());
-                }
-
-                return await SendPartsAsync(
-                    job,
-                    message with
-                    {
-                        UploadId = started.UploadId,
-                    },
-                    data,
-                    parts,
-                    started.Parts,
-                    delivery
-                );
+                parts = SourceRange.Split(job.InSmallParts());
             }
 
-            await CallAsync(
-                job,
-                ReplicaProtocol.AbortUpload,
-                new ReplicaMessage { UploadId = started.UploadId },
-                delivery
-            );
+            var upload = message with { UploadId = started.UploadId };
+            return await SendPartsAsync(job, upload, data, parts, started.Parts, delivery);
         }
 
         var md5 = whole is { Md5: null, Checksum: null }

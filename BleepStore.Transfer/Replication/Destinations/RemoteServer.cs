@@ -96,16 +96,18 @@ internal sealed class RemoteServer : IDisposable
             _buckets.Clear();
         }
 
+        var described = Target.Protocol == RemoteTarget.S3Protocol ? null : await DescribeAsync(bucket, cancellationToken);
         return _buckets.GetOrAdd(
             bucket,
-            Target.Protocol != RemoteTarget.S3Protocol && await IsBleepStoreAsync(bucket, cancellationToken)
-                ? new BleepStoreBucket(new RemoteChannel(_endpoint, bucket), _sources, Target.AllowUnlocked, _time)
+            described is not null
+                ? new BleepStoreBucket(new RemoteChannel(_endpoint, bucket, described.FeatureLevel), _sources, Target.AllowUnlocked, _time)
                 : new PlainS3Bucket(new PlainS3Client(_endpoint, bucket, Target, _time), _sources, _uploads, _time)
         );
     }
 
+    // Returns null unless the server is BleepStore.
     // Only a listing proves that the server is of another kind. Guessing after an error would send copies without their IDs to BleepStore.
-    private async Task<bool> IsBleepStoreAsync(string bucket, CancellationToken cancellationToken)
+    private async Task<ReplicaReply?> DescribeAsync(string bucket, CancellationToken cancellationToken)
     {
         var call = new S3Call(
             HttpMethod.Get,
@@ -122,11 +124,9 @@ internal sealed class RemoteServer : IDisposable
         var text = await _endpoint.ReadTextAsync(response, cancellationToken);
         if (text.StartsWith('{'))
         {
-            return
-                JsonSerializer
-                    .Deserialize(text, ReplicaJson.Default.ReplicaReply)
-                    ?.Versions?.Contains(ReplicaProtocol.Version) == true
-                ? true
+            var reply = JsonSerializer.Deserialize(text, ReplicaJson.Default.ReplicaReply);
+            return reply?.Versions?.Contains(ReplicaProtocol.Version) == true
+                ? reply
                 : throw Rejected(
                     $"The target does not accept version {ReplicaProtocol.Version} of the replication protocol. Upgrade this server."
                 );
@@ -143,7 +143,7 @@ internal sealed class RemoteServer : IDisposable
         }
 
         return S3Documents.Parse(text).Name.LocalName.StartsWith("ListBucket", StringComparison.Ordinal)
-            ? false
+            ? null
             : throw new DeliveryException(
                 DeliveryOutcome.Outage,
                 "The target's response is not an S3 listing. Check the target's URL."

@@ -1,11 +1,9 @@
-using System.Text.Json;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Operations.Replicas;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Notifications;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Transfer.Remote;
 
 namespace BleepStore.Transfer.Replication.Destinations;
 
@@ -21,37 +19,6 @@ internal interface IReplicaChannel
         ReplicaBody body,
         CancellationToken cancellationToken
     );
-}
-
-/// <summary>Sends requests to another BleepStore server, with the credentials of its target.</summary>
-internal sealed class RemoteChannel(S3Endpoint endpoint, string bucket) : IReplicaChannel
-{
-    public async Task<ReplicaReply> SendAsync(
-        Caller.Account author,
-        string action,
-        string key,
-        ReplicaMessage message,
-        ReplicaBody body,
-        CancellationToken cancellationToken
-    )
-    {
-        var json = JsonSerializer.SerializeToUtf8Bytes(message, ReplicaJson.Default.ReplicaMessage);
-        var call = new S3Call(
-            HttpMethod.Post,
-            bucket,
-            null,
-            (ReplicaProtocol.Parameter, action),
-            (ReplicaProtocol.KeyParameter, key.Length == 0 ? null : key)
-        )
-        {
-            Headers = [(ReplicaProtocol.Header, ReplicaProtocol.FormatHeader(json))],
-            Content = body.ToContent(json),
-        };
-        return JsonSerializer.Deserialize(
-            await endpoint.ReadAsync(call, cancellationToken),
-            ReplicaJson.Default.ReplicaReply
-        ) ?? throw new JsonException();
-    }
 }
 
 /// <summary>Runs requests on this server, with the permissions of the rule's author.</summary>

@@ -126,19 +126,6 @@ public sealed class UnconfirmedCopyTests(SitesFixture sites) : IClassFixture<Sit
         (await link.ReadAsync("k")).ShouldBe("data");
     }
 
-    [Fact]
-    public async Task A_withdrawal_is_a_difference_if_the_destination_does_not_say_which_version_is_current()
-    {
-        var link = await sites.LinkAsync(url: _proxy.Endpoint);
-        var id = await link.PutAsync("k", "data");
-        await link.SendAsync("k", id);
-        _proxy.Answer = _ => new LinkAnswer(200, "{}");
-
-        var result = await link.SendAsync("k", id, change: job => job with { Withdrawn = "newer" });
-
-        result.Difference.ShouldNotBeNull().ShouldContain("cannot make an older version current");
-    }
-
     [Theory]
     [InlineData(RemoteTarget.AutoProtocol, "{}", "does not accept version")]
     [InlineData(RemoteTarget.AutoProtocol, "<html/>", "not an S3 listing")]
