@@ -184,6 +184,32 @@ def fill_tier(store):
         store.expect('/tiered/' + key)
 
 
+def fill_open_uploads(store):
+    """Starts two uploads whose preconditions then stop holding, and a copy in parts that has become encrypted."""
+    def start(key, headers):
+        def add_headers(params, **_):
+            params['headers'].update(headers)
+
+        s3.meta.events.register('before-call.s3.CreateMultipartUpload', add_headers)
+        upload = s3.create_multipart_upload(Bucket='plain', Key=key)['UploadId']
+        s3.meta.events.unregister('before-call.s3.CreateMultipartUpload', add_headers)
+        return {'Bucket': 'plain', 'Key': key, 'UploadId': upload}
+
+    s3 = store.s3
+    s3.create_bucket(Bucket='plain')
+    store.put('plain', 'if-match', 10)
+    etag = s3.head_object(Bucket='plain', Key='if-match')['ETag']
+    for key, value in ('if-match', etag), ('if-none-match', '*'):
+        s3.upload_part(**start(key, {key: value}), PartNumber=1, Body=body(key, 300))
+        store.put('plain', key, 20)
+        store.expect('/plain/' + key)
+    store.put('plain', 'secret', 6000, ServerSideEncryption='AES256')
+    store.expect('/plain/secret')
+    upload = start('secret-copy', {})
+    s3.upload_part(**upload, PartNumber=1, Body=bytes(5 << 20))
+    s3.upload_part_copy(**upload, PartNumber=2, CopySource='plain/secret')
+
+
 def wait_for_transitions(store):
     wait_until(lambda: all(store.s3.head_object(Bucket='tiered', Key=key).get('StorageClass') for key in ('moved', 'moved-sse-s3')))
 

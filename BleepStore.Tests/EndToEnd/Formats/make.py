@@ -26,6 +26,8 @@ A fixture's folder is named KIND-N, or N for sqlite.
   claimed-pool         A claimed copy of six disks and a tier, with an unfinished scrub, and its backup target with two timelines. From claimed-pool-2
                        on, the claim has a time.
   served-key           A permanently deleted key that its replication destination still serves.
+  unfinished           Open uploads with preconditions and inherited encryption, unsent and relayed attribute changes, and a restored bucket with the
+                       mark of its public access block.
   key-service          Keys that Vault has wrapped, an LDAP user with a session and a key, and declared and applied identities. The script needs
                        vault, slapd and ldapadd.
   backup               A full and an incremental snapshot. From backup-3 on, they hold linked, tiered and moved data. From backup-4 on, their metadata
@@ -43,13 +45,15 @@ import atexit, base64, glob, json, os, shutil, signal, socket, subprocess, sys, 
 import boto3
 
 sys.dont_write_bytecode = True
-from contents import KEYS, Store, body, fill, fill_documents, fill_identities, fill_links, fill_plain, fill_tier, fill_versions, sign_in, wait_for_transitions
+from contents import (
+    KEYS, Store, body, fill, fill_documents, fill_identities, fill_links, fill_open_uploads, fill_plain, fill_tier, fill_versions, sign_in,
+    wait_for_transitions)
 from processes import PORT, Server, environment, executable, fetch, run, start_directory, start_vault, temporary_directory, wait_until, write
 
 if len(sys.argv) != 4:
     raise SystemExit(__doc__)
 KIND, FOLDER = sys.argv[2], sys.argv[3]
-STANDBY_PORT, UPSTREAM_PORT, POSTGRES_PORT, EMULATOR_PORT, ADMIN_PORT = 20904, 20905, 20906, 20907, 20908
+PLAIN_PORT, STANDBY_PORT, UPSTREAM_PORT, POSTGRES_PORT, EMULATOR_PORT, ADMIN_PORT = 20903, 20904, 20905, 20906, 20907, 20908
 ROOT = os.path.abspath(f'{__file__}/../../../..')
 # Clusters store these ports, and replication targets store STANDBY_PORT or UPSTREAM_PORT, so the tests use the same ones.
 PEER_PORTS = 20910, 20913, 20916
@@ -391,6 +395,60 @@ def make_served_key(data):
     return store
 
 
+def make_unfinished(data):
+    """Replicates origin to middle, and middle to a plain S3 server. That server stops, and origin is paused, which leaves changes unsent."""
+    def command(*arguments):
+        run(data, *arguments, '--url', ADMIN_URL, settings=ADMIN)
+
+    def replicate(bucket, arn, **more):
+        s3.put_bucket_replication(Bucket=bucket, ReplicationConfiguration={'Role': 'arn:aws:iam::123456789012:role/unused', 'Rules': [{
+            'Priority': 1, 'Status': 'Enabled', 'Filter': {}, 'DeleteMarkerReplication': {'Status': 'Enabled'}, 'Destination': {'Bucket': arn}, **more}]})
+
+    def tag(key, value):
+        s3.put_object_tagging(Bucket='origin', Key=key, Tagging={'TagSet': [{'Key': 'state', 'Value': value}]})
+
+    def wait_for(*buckets):
+        for bucket in buckets:
+            command('replication', 'status', bucket, '--wait')
+
+    os.environ.update(AWS_ACCESS_KEY_ID=KEYS['aws_access_key_id'], AWS_SECRET_ACCESS_KEY=KEYS['aws_secret_access_key'])
+    plain, url = Server(temporary_directory(), {}, PLAIN_PORT).ready(), f'http://127.0.0.1:{PLAIN_PORT}'
+    server, store = Server(data, ADMIN).ready(), Store()
+    s3 = store.s3
+    fill_open_uploads(store)
+
+    s3.create_bucket(Bucket='blocked')
+    store.put('blocked', 'public', 100, ACL='public-read')
+    s3.put_public_access_block(Bucket='blocked', PublicAccessBlockConfiguration={'BlockPublicAcls': True})
+    target = temporary_directory()
+    command('backup', target, '--allow-unmounted')
+    command('restore', target, '--bucket', 'blocked', '--to-bucket', 'restored')
+    store.expect('/restored/public')
+    store.expect('/restored/public?acl', 'AllUsers')
+    store.expect('/restored?publicAccessBlock', '<BlockPublicAcls>true')
+
+    for client, bucket in (s3, 'origin'), (s3, 'middle'), (boto3.client('s3', endpoint_url=url, **KEYS), 'final'):
+        client.create_bucket(Bucket=bucket, ObjectLockEnabledForBucket=True)
+    command('replication', 'target', 'add', 'plain', url, '--protocol', 's3', '--recheck-after', '1s')
+    replicate('origin', 'arn:aws:s3:::middle')
+    replicate('middle', 'arn:aws:s3:::plain/final', SourceSelectionCriteria={'ReplicaModifications': {'Status': 'Enabled'}})
+    for key in 'relayed', 'unsent':
+        store.put('origin', key, 100)
+    wait_for('origin')
+    tag('relayed', 'delivered')
+    wait_for('origin', 'middle')
+    plain.stop()
+    tag('relayed', 'relayed')
+    wait_for('origin')
+    command('replication', 'pause', 'origin')
+    s3.put_object_legal_hold(Bucket='middle', Key='unsent', LegalHold={'Status': 'ON'})
+    tag('unsent', 'late')
+    store.expect('/middle/relayed?tagging', '<Value>relayed</Value>')
+    store.expect('/middle/unsent?legal-hold', 'ON')
+    server.stop()
+    return store
+
+
 def make_claimed_pool(data):
     """Saves a copy of a pool that was claimed and stopped during a scrub, and the backup target that it shares with its original.
 
@@ -527,6 +585,7 @@ KINDS = {
     'replication': make_replication,
     'replicated-pool': make_replicated_pool,
     'served-key': make_served_key,
+    'unfinished': make_unfinished,
     'claimed-pool': make_claimed_pool,
     'key-service': make_key_service,
     'backup': make_backup,

@@ -1,4 +1,3 @@
-using BleepStore.Tests.EndToEnd.Formats;
 using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.EndToEnd.Upgrades;
@@ -21,29 +20,18 @@ public sealed class MixedReleaseReplicationTests
         };
         await using var source = await ServerProcess.StartAsync(options, Token);
         await using var destination = await ServerProcess.StartAsync(options, Token);
-        await SetTargetAsync(source, destination);
         var attributes = new ReplicatedAttributes(source, destination);
-        await attributes.CreateBucketsAsync($"arn:bleepstore:replication::site:{ReplicatedAttributes.ReplicaBucket}");
+        await attributes.SetTargetAsync();
+        await attributes.CreateBucketsAsync(ReplicatedAttributes.TargetArn);
 
         ServerProcess[] order = isSourceFirst ? [source, destination] : [destination, source];
         foreach (var server in order)
         {
             (await server.StopAsync(Token)).ShouldBe(0, server.Log.Tail(20));
             await server.RestartAsync(Token, earlier => earlier with { Executable = RepositoryPaths.ServerExecutable });
-            await SetTargetAsync(source, destination);
+            await attributes.SetTargetAsync();
             await attributes.ShouldArriveAsync();
             await attributes.ShouldKeepHoldOfReplicaAsync();
         }
-    }
-
-    // A restarted server listens on another port.
-    private static async Task SetTargetAsync(ServerProcess source, ServerProcess destination)
-    {
-        using var directory = new TemporaryDirectory();
-        var secret = directory.Join("secret");
-        await File.WriteAllTextAsync(secret, ServerProcess.SecretKey, Token);
-        string[] add = ["replication", "target", "add", "site", $"{destination.S3Url}", "--replace"];
-        string[] credentials = ["--remote-access-key", ServerProcess.AccessKey, "--remote-secret-file", secret];
-        await FormatFixture.RunAsync([], [.. add, .. credentials, "--url", $"{source.AdminUrl}"]);
     }
 }

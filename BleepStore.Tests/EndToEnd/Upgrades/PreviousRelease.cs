@@ -10,23 +10,24 @@ internal static class PreviousRelease
     public const string Commit = "8a43e48e8d789130b28d0f6caf5da82dded359e9";
 
 #pragma warning disable VSTHRD011 // The factory only queues work to the thread pool, so it cannot deadlock.
-    private static readonly Lazy<Task<string>> Executable = new(() => Task.Run(BuildAsync, CancellationToken.None));
+    private static readonly Lazy<Task<string>> Executable = new(() => Task.Run(() => BuildAsync(Commit), CancellationToken.None));
 #pragma warning restore VSTHRD011
 
     /// <summary>Builds the release on first use.</summary>
     public static Task<string> GetExecutableAsync() => Executable.Value;
 
-    private static async Task<string> BuildAsync()
+    /// <summary>Builds the release at a commit, unless an earlier run has built it.</summary>
+    public static async Task<string> BuildAsync(string commit)
     {
-        var output = Path.Combine(RepositoryPaths.Root, "BleepStore.Tests", "bin", "releases", Commit);
+        var output = Path.Combine(RepositoryPaths.Root, "BleepStore.Tests", "bin", "releases", commit);
         if (!Directory.Exists(output))
         {
             if (
-                (await ToolProcess.RunAsync(Command("git", "cat-file", "-e", Commit), CancellationToken.None)).ExitCode
+                (await ToolProcess.RunAsync(Command("git", "cat-file", "-e", commit), CancellationToken.None)).ExitCode
                 != 0
             )
             {
-                TestRequirement.Missing($"The checkout lacks commit {Commit}. Run git fetch --unshallow.");
+                TestRequirement.Missing($"The checkout lacks commit {commit}. Run git fetch --unshallow.");
             }
 
             using var directory = new TemporaryDirectory();
@@ -34,7 +35,7 @@ internal static class PreviousRelease
             foreach (
                 var command in (ToolCommand[])
                     [
-                        Command("git", "archive", "--output", archive, Commit),
+                        Command("git", "archive", "--output", archive, commit),
                         Command("tar", "--extract", "--file", archive, "--directory", directory.Path),
                         Command(
                             "dotnet",

@@ -13,6 +13,7 @@ namespace BleepStore.Tests.EndToEnd.Upgrades;
 internal sealed class ReplicatedAttributes(ServerProcess source, ServerProcess destination)
 {
     public const string ReplicaBucket = "locked-replica";
+    public const string TargetArn = $"arn:bleepstore:replication::site:{ReplicaBucket}";
 
     private const string SourceBucket = "locked";
     private const string Original = $"/{SourceBucket}/contract";
@@ -21,6 +22,17 @@ internal sealed class ReplicatedAttributes(ServerProcess source, ServerProcess d
     private static int s_versions;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    /// <summary>Defines the target of <see cref="TargetArn"/>. Call it again after a restart, which changes the port.</summary>
+    public async Task SetTargetAsync()
+    {
+        using var directory = new TemporaryDirectory();
+        var secret = directory.Join("secret");
+        await File.WriteAllTextAsync(secret, ServerProcess.SecretKey, Token);
+        string[] add = ["replication", "target", "add", "site", $"{destination.S3Url}", "--replace"];
+        string[] credentials = ["--remote-access-key", ServerProcess.AccessKey, "--remote-secret-file", secret];
+        await FormatFixture.RunAsync([], [.. add, .. credentials, "--url", $"{source.AdminUrl}"]);
+    }
 
     /// <summary>Creates both buckets with Object Lock, and the rule between them.</summary>
     /// <param name="arn">The name of <see cref="ReplicaBucket"/> in the source's rules.</param>
