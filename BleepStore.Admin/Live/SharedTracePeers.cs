@@ -65,7 +65,9 @@ internal sealed class SharedTracePeers(IMetadataStore metadata, TraceAddress add
     {
         if (server.TraceUrl is not { Length: > 0 } text)
         {
-            throw new IOException("It has not announced its address. It is starting, or it stopped during its startup.");
+            throw new IOException(
+                "It has not announced its address. It is starting, or it stopped during its startup."
+            );
         }
 
         var url = new Uri(text + SharedTraceEndpoint.Path);

@@ -93,9 +93,7 @@ internal sealed class NodeScrubs(OpenedStore store, IntegrityChecks checks, Scru
                     new RunStatus(JsonElement.Parse(text))
                 ),
                 HttpStatusCode.Conflict => AdminResponse.Conflict(text),
-                _ => Unavailable(
-                    $"The node responded with status {(int)status}. It may be starting."
-                ),
+                _ => Unavailable($"The node responded with status {(int)status}. It may be starting."),
             };
         }
         catch (Exception e) when (e is HttpRequestException or IOException or JsonException)

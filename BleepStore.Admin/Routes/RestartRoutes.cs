@@ -14,16 +14,13 @@ internal sealed record RestartView(ServerRestartView[] Servers);
 internal sealed record ServerRestartView(string? Node, string Result, RestartFailure[] Failures, string[] Warnings)
 {
     /// <inheritdoc cref="RestartReport.PendingSettings"/>
-    public string[] PendingSettings
-    { get; init; } = [];
+    public string[] PendingSettings { get; init; } = [];
 
     /// <inheritdoc cref="RestartReport.Effects"/>
-    public string[] Effects
-    { get; init; } = [];
+    public string[] Effects { get; init; } = [];
 
     /// <inheritdoc cref="RestartReport.Files"/>
-    public FileVersion[] Files
-    { get; init; } = [];
+    public FileVersion[] Files { get; init; } = [];
 }
 
 /// <summary>The route that runs the restart check on this server, or on every node of its cluster. It changes nothing, so it is a GET.</summary>

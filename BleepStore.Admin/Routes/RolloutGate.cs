@@ -44,8 +44,8 @@ internal sealed partial class RolloutGate(
     // which has started, so their verdict must not halt the update.
     private static RestartSafety Decide(OverviewView status)
     {
-        var findings = status.Findings
-            .Where(finding => finding.Code != StatusKinds.RestartWouldFail.Code)
+        var findings = status
+            .Findings.Where(finding => finding.Code != StatusKinds.RestartWouldFail.Code)
             .Append(status.Redundancy?.ToFinding())
             .OfType<StatusFinding>();
         var spareNodes = status.Redundancy?.SpareNodes ?? 0;

@@ -25,7 +25,7 @@ internal sealed record KnownServer(string Name, string? Version, string Restart)
     public static KnownServer Of(ClusterNodeStatus node)
     {
         var name = node.Id.Length > 0 ? node.Id : node.Addr;
-        
+
         // The cluster's findings say why a node does not respond.
         return node.Health?.Report is { } report ? Of(name, report) : new KnownServer(name, Version: null, Unknown);
     }

@@ -63,7 +63,10 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
 
     private static string[] ReadMessages(string response, string name) =>
         JsonNode.Parse(response)?[name]?.AsArray().Select(message => (string)message!).ToArray()
-        ?? throw new CommandException(ExitCodes.Failure, "The response is not a cluster's status. Check that the URL leads to the admin port.");
+        ?? throw new CommandException(
+            ExitCodes.Failure,
+            "The response is not a cluster's status. Check that the URL leads to the admin port."
+        );
 
     private static async Task WriteAsync(TextWriter errors, string label, IEnumerable<string> messages)
     {
@@ -108,9 +111,8 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
         await cli.PrintAsync(response);
 
         // The warning about etcd can apply to every run on a healthy cluster. Scripts and cron jobs get it only in the JSON.
-        var warnings = ReadMessages(response, "warnings").Where(warning =>
-            cli.IsInteractive || !EtcdVersions.IsWarning(warning)
-        );
+        var warnings = ReadMessages(response, "warnings")
+            .Where(warning => cli.IsInteractive || !EtcdVersions.IsWarning(warning));
         await WriteAsync(cli.Errors, "warning", warnings);
         await WriteAsync(cli.Errors, "degraded", problems);
         return problems.Length == 0 ? ExitCodes.Success : ExitCodes.Failure;

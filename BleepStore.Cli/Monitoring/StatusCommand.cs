@@ -159,7 +159,9 @@ internal sealed class StatusCommand(CommandBuilder cli)
         );
         if (parsed.GetValue(_jobs) && !parsed.GetValue(_json))
         {
-            var table = view.Jobs is { } jobs ? JobTable.Format(jobs) : "The server failed to read the status of its jobs.";
+            var table = view.Jobs is { } jobs
+                ? JobTable.Format(jobs)
+                : "The server failed to read the status of its jobs.";
             await cli.PrintAsync(Environment.NewLine + advice.Complete(table));
         }
 

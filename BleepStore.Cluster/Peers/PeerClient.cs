@@ -211,7 +211,8 @@ internal sealed class PeerClient : IDisposable
         using var response = await SendAsync(request, cancellationToken);
         response.EnsureSuccessStatusCode();
         var identity = response.Headers.TryGetValues(PeerProtocol.NodeHeader, out var values) ? values.First() : "";
-        var peer = PeerProtocol.ReadPeer(identity) ?? throw new HttpRequestException("The peer did not identify itself.");
+        var peer = PeerProtocol.ReadPeer(identity)
+            ?? throw new HttpRequestException("The peer did not identify itself.");
         try
         {
             using var body = new StreamReader(await ReadAsync(response, cancellationToken));

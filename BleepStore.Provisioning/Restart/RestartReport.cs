@@ -25,16 +25,13 @@ internal sealed record RestartReport(
     public const string Unreachable = "unreachable";
 
     /// <summary>The keys of the settings that differ on disk from the running ones, and that only a restart applies. Never their values.</summary>
-    public string[] PendingSettings
-    { get; init; } = [];
+    public string[] PendingSettings { get; init; } = [];
 
     /// <summary>Sentences about what a restart would do to the declared things, and about access that outlives its declaration.</summary>
-    public string[] Effects
-    { get; init; } = [];
+    public string[] Effects { get; init; } = [];
 
     /// <summary>The configuration file that the check has read, and then the newest of the files that it names.</summary>
-    public FileVersion[] Files
-    { get; init; } = [];
+    public FileVersion[] Files { get; init; } = [];
 
     public static RestartReport Without(string result, string reason) =>
         new(result, Failures: [], [reason], Expiries: []);

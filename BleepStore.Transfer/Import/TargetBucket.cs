@@ -33,7 +33,9 @@ internal sealed class TargetBucket(S3Endpoint endpoint, string name)
     {
         var server = await DescribeServerAsync(cancellationToken);
         return server.Access is null
-            ? throw new InvalidDataException("The target runs a release before 0.9.0. Upgrade it, and then import again.")
+            ? throw new InvalidDataException(
+                "The target runs a release before 0.9.0. Upgrade it, and then import again."
+            )
             : server;
     }
 

@@ -59,9 +59,7 @@ internal sealed class DeclarationRollout(DeclarationScope scope, NodeBoot boot)
                 fingerprints.IndexOf(Fingerprint) == 0 ? [.. servers.Where(server => !IsSelf(server))] : [];
             var value = Encode(
                 fingerprints.Prepend(Fingerprint).Distinct().Take(1 + MaxReplaced),
-                peers
-                    .Prepend($"{Identify(Environment.ProcessId, boot.StartedAt)} {_self}")
-                    .Take(MaxServerLines)
+                peers.Prepend($"{Identify(Environment.ProcessId, boot.StartedAt)} {_self}").Take(MaxServerLines)
             );
             if (
                 !claims

@@ -41,7 +41,12 @@ internal sealed class ReplicaHandler(
                 cancellationToken
             );
             return ImportProtocol.Respond(
-                new ReplicaReply { Versions = [ReplicaProtocol.Version], FeatureLevel = ServerFeatures.Current, IsSource = isSource },
+                new ReplicaReply
+                {
+                    Versions = [ReplicaProtocol.Version],
+                    FeatureLevel = ServerFeatures.Current,
+                    IsSource = isSource,
+                },
                 ReplicaJson.Default.ReplicaReply
             );
         }

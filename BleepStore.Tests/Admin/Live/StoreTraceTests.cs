@@ -119,9 +119,7 @@ public sealed class StoreTraceTests : IDisposable
             .Health.PublishTrace((context, _) => Task.FromResult(context.Response.StatusCode = 503));
         using (var trace = await TraceClient.OpenAsync(cluster.Nodes[0].Server))
         {
-            (await trace.ReadUntilAsync("server", "n2"))["message"]!
-                .ToString()
-                .ShouldContain("may be starting");
+            (await trace.ReadUntilAsync("server", "n2"))["message"]!.ToString().ShouldContain("may be starting");
             await TestTimeout.UntilAsync(() => live.WatcherCount == 1);
             await cluster.Nodes[1].Server.SendAsync("GET", "/photos/a");
             (await trace.ReadUntilAsync("key", "a"))["server"]!.ToString().ShouldBe("n1");

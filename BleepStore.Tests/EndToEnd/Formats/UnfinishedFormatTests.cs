@@ -89,7 +89,10 @@ public sealed class UnfinishedFormatTests : IDisposable
         await server.Client.CompleteMultipartUploadAsync(request, Token);
     }
 
-    private static async Task<(byte[] Body, ServerSideEncryptionMethod Encryption)> ReadAsync(TestServer server, string key)
+    private static async Task<(byte[] Body, ServerSideEncryptionMethod Encryption)> ReadAsync(
+        TestServer server,
+        string key
+    )
     {
         using var response = await server.Client.GetObjectAsync("plain", key, Token);
         using var body = new MemoryStream();

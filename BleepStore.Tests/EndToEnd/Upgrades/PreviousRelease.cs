@@ -10,7 +10,9 @@ internal static class PreviousRelease
     public const string Commit = "8a43e48e8d789130b28d0f6caf5da82dded359e9";
 
 #pragma warning disable VSTHRD011 // The factory only queues work to the thread pool, so it cannot deadlock.
-    private static readonly Lazy<Task<string>> Executable = new(() => Task.Run(() => BuildAsync(Commit), CancellationToken.None));
+    private static readonly Lazy<Task<string>> Executable = new(() =>
+        Task.Run(() => BuildAsync(Commit), CancellationToken.None)
+    );
 #pragma warning restore VSTHRD011
 
     /// <summary>Builds the release on first use.</summary>

@@ -69,14 +69,20 @@ public sealed class TooOldReleaseTests
     }
 
     private static ServerProcessOptions Upgrade(ServerProcessOptions options) =>
-        options with { Executable = RepositoryPaths.ServerExecutable, ReadyTimeout = TestTimeout.Limit };
+        options with
+        {
+            Executable = RepositoryPaths.ServerExecutable,
+            ReadyTimeout = TestTimeout.Limit,
+        };
 
     private static async Task<ThreeNodeCluster> StartClusterAsync(string executable)
     {
         var cluster = await ThreeNodeCluster.StartAsync(Token, options => options with { Executable = executable });
         using var client = new CrashClient { Endpoint = cluster.Servers[0].S3Url };
         await client.CreateBucketAsync(Token);
-        await TestTimeout.UntilAsync(async () => (await client.PutAsync("old", Body, Token)).Status == HttpStatusCode.OK);
+        await TestTimeout.UntilAsync(async () =>
+            (await client.PutAsync("old", Body, Token)).Status == HttpStatusCode.OK
+        );
         return cluster;
     }
 
@@ -85,7 +91,9 @@ public sealed class TooOldReleaseTests
         foreach (var server in cluster.Servers)
         {
             using var client = new CrashClient { Endpoint = server.S3Url };
-            await TestTimeout.UntilAsync(async () => (await client.PutAsync("new", Body, Token)).Status == HttpStatusCode.OK);
+            await TestTimeout.UntilAsync(async () =>
+                (await client.PutAsync("new", Body, Token)).Status == HttpStatusCode.OK
+            );
             (await client.GetAsync("old", Token)).ShouldBe(Body);
         }
     }

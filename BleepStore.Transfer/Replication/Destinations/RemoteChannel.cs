@@ -54,10 +54,17 @@ internal sealed class RemoteChannel(S3Endpoint endpoint, string bucket, int feat
 
         throw new DeliveryException(DeliveryOutcome.Outage, TooOld);
 
-        Task CheckAsync(byte[] json) => PostAsync(ReplicaProtocol.Check, key, json, ReplicaBody.Empty, cancellationToken);
+        Task CheckAsync(byte[] json) =>
+            PostAsync(ReplicaProtocol.Check, key, json, ReplicaBody.Empty, cancellationToken);
     }
 
-    private Task<string> PostAsync(string action, string key, byte[] json, ReplicaBody body, CancellationToken cancellationToken)
+    private Task<string> PostAsync(
+        string action,
+        string key,
+        byte[] json,
+        ReplicaBody body,
+        CancellationToken cancellationToken
+    )
     {
         var call = new S3Call(
             HttpMethod.Post,

@@ -96,11 +96,17 @@ internal sealed class RemoteServer : IDisposable
             _buckets.Clear();
         }
 
-        var described = Target.Protocol == RemoteTarget.S3Protocol ? null : await DescribeAsync(bucket, cancellationToken);
+        var described =
+            Target.Protocol == RemoteTarget.S3Protocol ? null : await DescribeAsync(bucket, cancellationToken);
         return _buckets.GetOrAdd(
             bucket,
             described is not null
-                ? new BleepStoreBucket(new RemoteChannel(_endpoint, bucket, described.FeatureLevel), _sources, Target.AllowUnlocked, _time)
+                ? new BleepStoreBucket(
+                    new RemoteChannel(_endpoint, bucket, described.FeatureLevel),
+                    _sources,
+                    Target.AllowUnlocked,
+                    _time
+                )
                 : new PlainS3Bucket(new PlainS3Client(_endpoint, bucket, Target, _time), _sources, _uploads, _time)
         );
     }

@@ -33,7 +33,9 @@ public sealed class OldDestinationTests(SitesFixture sites) : IClassFixture<Site
     {
         var link = await sites.LinkAsync(url: _proxy.Endpoint);
         var id = await link.PutAsync("k", "data");
-        RespondWithoutLevel(LinkAnswer.Error(400, "InvalidRequest", "Destination bucket must have versioning enabled."));
+        RespondWithoutLevel(
+            LinkAnswer.Error(400, "InvalidRequest", "Destination bucket must have versioning enabled.")
+        );
         await link.SendAsync("k", id, DeliveryOutcome.Rejected);
 
         RespondWithoutLevel(check: new LinkAnswer(200, "{}"));
