@@ -1,8 +1,8 @@
-using System.Text;
+using BleepStore.Common;
 
 namespace BleepStore.Configuration;
 
-/// <summary>Reads a configuration file encoded as UTF-8, UTF-16 or UTF-32.</summary>
+/// <summary>Reads a configuration file encoded as UTF-8, or as UTF-16 with a byte order mark.</summary>
 internal static class ConfigurationText
 {
     private const int MaxBytes = 16 << 20;
@@ -11,26 +11,18 @@ internal static class ConfigurationText
     [field: ThreadStatic]
     public static int PipesRead { get; private set; }
 
-    /// <summary>Detects the file's encoding and returns its text.</summary>
+    /// <summary>Returns the file's text.</summary>
     /// <param name="hasDigest">True to include the digest in <see cref="ConfigurationReads"/>.</param>
     /// <exception cref="ConfigurationException">The file is too large or cannot be decoded.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
-    public static string Read(string path, bool hasDigest = false)
-    {
-        var content = ReadBytes(path, hasDigest);
-        var (encoding, bomLength) = Detect(content);
-        try
-        {
-            return encoding.GetString(content[bomLength..]);
-        }
-        catch (DecoderFallbackException e)
-        {
-            throw new ConfigurationException(Explain(path, content, encoding, bomLength + e.Index));
-        }
-    }
+    public static string Read(string path, bool hasDigest = false) =>
+        StrictText.DecodeFile(ReadBytes(path, hasDigest))
+        ?? throw new ConfigurationException(
+            $"{path}: the file contains invalid bytes or a NUL character; save the file as UTF-8."
+        );
 
     // Read in chunks, because the path may be a pipe with no known length.
-    private static ReadOnlySpan<byte> ReadBytes(string path, bool hasDigest)
+    private static byte[] ReadBytes(string path, bool hasDigest)
     {
         using var file = File.OpenRead(path);
         PipesRead += file.CanSeek ? 0 : 1;
@@ -47,55 +39,8 @@ internal static class ConfigurationText
             }
         }
 
-        var bytes = content.GetBuffer().AsSpan(0, (int)content.Length);
+        var bytes = content.ToArray();
         ConfigurationReads.Current?.Add(file, bytes, hasDigest);
         return bytes;
-    }
-
-    // Without a BOM, infer the encoding from the zero bytes in the leading ASCII characters.
-    private static (Encoding Encoding, int Mark) Detect(ReadOnlySpan<byte> content) =>
-        content switch
-        {
-            [0xEF, 0xBB, 0xBF, ..] => (new UTF8Encoding(false, throwOnInvalidBytes: true), 3),
-            [0xFF, 0xFE, 0, 0, ..] => (
-                new UTF32Encoding(bigEndian: false, byteOrderMark: false, throwOnInvalidCharacters: true),
-                4
-            ),
-            [0, 0, 0xFE, 0xFF, ..] => (
-                new UTF32Encoding(bigEndian: true, byteOrderMark: false, throwOnInvalidCharacters: true),
-                4
-            ),
-            [0xFF, 0xFE, ..] => (
-                new UnicodeEncoding(bigEndian: false, byteOrderMark: false, throwOnInvalidBytes: true),
-                2
-            ),
-            [0xFE, 0xFF, ..] => (
-                new UnicodeEncoding(bigEndian: true, byteOrderMark: false, throwOnInvalidBytes: true),
-                2
-            ),
-            [not 0, 0, not 0, 0, ..] => (
-                new UnicodeEncoding(bigEndian: false, byteOrderMark: false, throwOnInvalidBytes: true),
-                0
-            ),
-            [0, not 0, 0, not 0, ..] => (
-                new UnicodeEncoding(bigEndian: true, byteOrderMark: false, throwOnInvalidBytes: true),
-                0
-            ),
-            _ => (new UTF8Encoding(false, throwOnInvalidBytes: true), 0),
-        };
-
-    private static string Explain(string path, ReadOnlySpan<byte> content, Encoding encoding, int index)
-    {
-        if (encoding is not UTF8Encoding)
-        {
-            return $"{path}: the file looks like {encoding.WebName} but contains invalid data; save it as UTF-8.";
-        }
-
-        var before = content[..Math.Clamp(index, 0, content.Length)];
-        var line = before.Count((byte)'\n') + 1;
-        var column = Encoding.UTF8.GetCharCount(before[(before.LastIndexOf((byte)'\n') + 1)..]) + 1;
-        return FormattableString.Invariant(
-            $"{path}:{line}: the character in column {column} is not UTF-8 (possibly Windows-1252 or Latin-1); save the file as UTF-8."
-        );
     }
 }

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using BleepStore.Common;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Wire.Bodies;
@@ -83,7 +84,7 @@ internal sealed class AdminRequest(
         var bytes = await ReadBytesAsync(cancellationToken);
         try
         {
-            return new UTF8Encoding(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true).GetString(bytes);
+            return StrictText.Utf8.GetString(bytes);
         }
         catch (DecoderFallbackException e)
         {

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
+using BleepStore.Common;
 using BleepStore.S3.Pipeline;
 
 namespace BleepStore.Api.Hosting;
@@ -23,10 +24,6 @@ internal sealed unsafe class HeaderEncoding : Encoding
     /// </summary>
     public static readonly HeaderEncoding Lengths = new(ReadLength, SearchValues.Create(ReadOnlySpan<byte>.Empty));
 
-    private static readonly UTF8Encoding StrictUtf8 = new(
-        encoderShouldEmitUTF8Identifier: false,
-        throwOnInvalidBytes: true
-    );
     private static readonly SearchValues<char> Forbidden = SearchValues.Create("\0\r\n");
 
     private readonly Reader _read;
@@ -61,7 +58,7 @@ internal sealed unsafe class HeaderEncoding : Encoding
 
     private static string ReadValue(ReadOnlySpan<byte> bytes)
     {
-        var text = System.Text.Unicode.Utf8.IsValid(bytes) ? StrictUtf8.GetString(bytes) : Latin1.GetString(bytes);
+        var text = System.Text.Unicode.Utf8.IsValid(bytes) ? StrictText.Utf8.GetString(bytes) : Latin1.GetString(bytes);
         return text.AsSpan().ContainsAny(Forbidden)
             ? text.Replace('\0', ' ').Replace('\r', ' ').Replace('\n', ' ')
             : text;

@@ -7,9 +7,6 @@ namespace BleepStore.Common;
 /// <summary>A prepared statement: bind its parameters in order, then run or step it, then reset it.</summary>
 internal sealed class SqliteStatement(SqliteDatabase database, string sql) : IDisposable
 {
-    /// <summary>A UTF-8 encoding that throws on invalid Unicode. Replacing invalid characters could make two distinct keys equal.</summary>
-    public static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
-
     private sqlite3_stmt? _handle;
     private int _bound;
 
@@ -34,8 +31,9 @@ internal sealed class SqliteStatement(SqliteDatabase database, string sql) : IDi
             return this;
         }
 
-        var rented = ArrayPool<byte>.Shared.Rent(Utf8.GetMaxByteCount(value.Length));
-        var bytes = rented.AsSpan(0, Utf8.GetBytes(value, rented));
+        // Replacing invalid characters could make two distinct keys equal.
+        var rented = ArrayPool<byte>.Shared.Rent(StrictText.Utf8.GetMaxByteCount(value.Length));
+        var bytes = rented.AsSpan(0, StrictText.Utf8.GetBytes(value, rented));
         database.Check(raw.sqlite3_bind_text(Handle, ++_bound, bytes));
         ArrayPool<byte>.Shared.Return(rented);
         return this;

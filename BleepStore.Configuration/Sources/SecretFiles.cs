@@ -106,10 +106,7 @@ internal sealed class SecretFiles
             return (text, error);
         }
 
-        error =
-            text.Contains('\0', StringComparison.Ordinal) || !source.IsValid(text)
-                ? "the file does not hold a valid value."
-                : FindDestinationError(part, text);
+        error = source.IsValid(text) ? FindDestinationError(part, text) : "the file does not hold a valid value.";
         return error is null ? (text, null) : (null, error);
     }
 

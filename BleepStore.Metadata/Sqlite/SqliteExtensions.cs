@@ -26,8 +26,8 @@ internal static class SqliteExtensions
     /// </summary>
     public static SqliteStatement BindKey(this SqliteStatement statement, KeyBound bound)
     {
-        var rented = ArrayPool<byte>.Shared.Rent(SqliteStatement.Utf8.GetMaxByteCount(bound.Key.Length) + 1);
-        var length = SqliteStatement.Utf8.GetBytes(bound.Key, rented);
+        var rented = ArrayPool<byte>.Shared.Rent(StrictText.Utf8.GetMaxByteCount(bound.Key.Length) + 1);
+        var length = StrictText.Utf8.GetBytes(bound.Key, rented);
         if (bound.Kind == KeyBoundKind.After)
         {
             rented[length++] = 0;

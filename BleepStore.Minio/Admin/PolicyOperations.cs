@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using BleepStore.Common;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Accounts;
@@ -33,24 +34,10 @@ internal sealed class PolicyOperations(IdentityEditor identities, PolicyCatalog 
         );
 
         // mc sends the policy file unchanged. A file that was saved on Windows may have a byte order mark or be encoded as UTF-16.
-        using var reader = new StreamReader(
-            new MemoryStream(await call.ReadAsync(cancellationToken)),
-            new UTF8Encoding(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true)
-        );
-        try
-        {
-            await policies.PutAsync(
-                call,
-                name,
-                (await reader.ReadToEndAsync(cancellationToken)).Trim(),
-                cancellationToken
-            );
-            return null;
-        }
-        catch (DecoderFallbackException e)
-        {
-            throw AdminErrors.Invalid("The policy must be saved as UTF-8.", e);
-        }
+        var policy = StrictText.DecodeFile(await call.ReadAsync(cancellationToken))
+            ?? throw AdminErrors.Invalid("The policy must be saved as UTF-8.");
+        await policies.PutAsync(call, name, policy.Trim(), cancellationToken);
+        return null;
     }
 
     private async Task<JsonNode?> ListAsync(AdminCall call, CancellationToken cancellationToken)

@@ -2,6 +2,7 @@ using System.IO.Compression;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using BleepStore.Common;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Minio.Import;
@@ -104,8 +105,11 @@ internal sealed record IamArchive(
     {
         try
         {
-            var json = ToUtf8(bytes);
-            size.Add(json.Span, entryDepth: 1);
+            // An editor may have added a byte order mark, or saved the file as UTF-16.
+            var text = StrictText.DecodeFile(bytes)
+                ?? throw new InvalidDataException($"{name}.json contains invalid bytes or a NUL character.");
+            var json = Encoding.UTF8.GetBytes(text);
+            size.Add(json, entryDepth: 1);
             using var document = JsonDocument.Parse(json, new JsonDocumentOptions { AllowDuplicateProperties = false });
             writer.WriteStartObject(name);
             if (document.RootElement.ValueKind is not (JsonValueKind.Object or JsonValueKind.Null))
@@ -135,16 +139,6 @@ internal sealed record IamArchive(
             throw new InvalidDataException($"{name}.json is not valid JSON.", e);
         }
     }
-
-    // Removes a byte order mark and converts UTF-16, in case the file was edited.
-    private static ReadOnlyMemory<byte> ToUtf8(byte[] bytes) =>
-        bytes switch
-        {
-            [0xEF, 0xBB, 0xBF, ..] => bytes.AsMemory(3),
-            [0xFF, 0xFE, ..] => Encoding.Convert(Encoding.Unicode, Encoding.UTF8, bytes, 2, bytes.Length - 2),
-            [0xFE, 0xFF, ..] => Encoding.Convert(Encoding.BigEndianUnicode, Encoding.UTF8, bytes, 2, bytes.Length - 2),
-            _ => bytes,
-        };
 
     internal sealed record User(string? SecretKey = null, string? Status = null)
     {

@@ -132,7 +132,7 @@ public sealed class ConfigurationFileTests
     }
 
     [Fact]
-    public void Files_of_all_Unicode_encodings_are_read()
+    public void Files_in_UTF8_or_with_a_byte_order_mark_are_read()
     {
         const string yaml =
             "auth:\r\n  users:\r\n    - {access_key: ann, secret_key: longenough, display_name: Jürgen Müller}\r\n";
@@ -143,8 +143,6 @@ public sealed class ConfigurationFileTests
                     new UTF8Encoding(true),
                     new UnicodeEncoding(false, true),
                     new UnicodeEncoding(true, true),
-                    new UnicodeEncoding(false, false),
-                    new UnicodeEncoding(true, false),
                     new UTF32Encoding(false, true),
                 ]
         )
@@ -155,15 +153,22 @@ public sealed class ConfigurationFileTests
         }
     }
 
-    [Fact]
-    public void A_file_in_a_code_page_is_refused_with_line_and_column()
+    [Theory]
+    [InlineData("613A20FC")] // Latin-1
+    [InlineData("EFBBBF613A20FC")] // Latin-1 after a UTF-8 byte order mark
+    [InlineData("613A20C3")] // A truncated character
+    [InlineData("613A206200")] // A NUL
+    [InlineData("61003A00")] // UTF-16 without a byte order mark
+    [InlineData("FFFE610000D86100")] // UTF-16 with a lone surrogate
+    [InlineData("FFFE610061")] // Truncated UTF-16
+    public void A_file_with_invalid_bytes_is_rejected_by_name(string hex)
     {
         using var file = new TemporaryFile("");
-        File.WriteAllText(file.Path, "auth:\n  users:\n    - display_name: Jürgen", Encoding.Latin1);
+        File.WriteAllBytes(file.Path, Convert.FromHexString(hex));
         Should
             .Throw<ConfigurationException>(() => Load(file))
             .Lines.ShouldBe([
-                $"{file.Path}:3: the character in column 22 is not UTF-8 (possibly Windows-1252 or Latin-1); save the file as UTF-8.",
+                $"{file.Path}: the file contains invalid bytes or a NUL character; save the file as UTF-8.",
             ]);
     }
 

@@ -1,4 +1,5 @@
 using System.Text;
+using BleepStore.Common;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Authentication.Forms;
@@ -9,10 +10,6 @@ namespace BleepStore.S3.Authentication.Forms;
 internal sealed record FormPartHeaders(string Name, string? FileName)
 {
     private const string Disposition = "Content-Disposition:";
-    private static readonly UTF8Encoding StrictUtf8 = new(
-        encoderShouldEmitUTF8Identifier: false,
-        throwOnInvalidBytes: true
-    );
 
     /// <summary>Reads the header lines of a part.</summary>
     /// <exception cref="S3Exception">MalformedPOSTRequest: the headers are malformed, are not UTF-8, or have no field name.</exception>
@@ -21,7 +18,7 @@ internal sealed record FormPartHeaders(string Name, string? FileName)
         string text;
         try
         {
-            text = StrictUtf8.GetString(head);
+            text = StrictText.Utf8.GetString(head);
         }
         catch (DecoderFallbackException e)
         {

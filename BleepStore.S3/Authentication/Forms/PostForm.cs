@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using BleepStore.Common;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Protocol;
@@ -16,10 +17,6 @@ internal sealed class PostForm
 
     private const string FileField = "file";
     private const string Variable = "${filename}";
-    private static readonly UTF8Encoding StrictUtf8 = new(
-        encoderShouldEmitUTF8Identifier: false,
-        throwOnInvalidBytes: true
-    );
 
     private PostForm(ImmutableArray<FormField> fields, FormFile file, long estimatedBytes)
     {
@@ -136,7 +133,7 @@ internal sealed class PostForm
 
         try
         {
-            return StrictUtf8.GetString(value, 0, length);
+            return StrictText.Utf8.GetString(value, 0, length);
         }
         catch (DecoderFallbackException e)
         {

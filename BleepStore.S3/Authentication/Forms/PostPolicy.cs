@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
+using BleepStore.Common;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Protocol;
 
@@ -52,7 +53,7 @@ internal sealed class PostPolicy
     {
         try
         {
-            var text = new UTF8Encoding(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true).GetString(
+            var text = StrictText.Utf8.GetString(
                 Convert.FromBase64String(base64)
             );
             using var document = JsonDocument.Parse(ConvertS3Escapes(text), Json);

@@ -1,5 +1,6 @@
 using System.Formats.Asn1;
 using System.Text;
+using BleepStore.Common;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Authentication.Ldap;
@@ -53,11 +54,6 @@ internal sealed record LdapResponse(int MessageId, LdapOperation Operation, int 
     public const int MaxBytes = 256 * 1024;
 
     private const int MaxDnLength = 2048;
-
-    private static readonly UTF8Encoding StrictUtf8 = new(
-        encoderShouldEmitUTF8Identifier: false,
-        throwOnInvalidBytes: true
-    );
 
     public LdapResult Result { get; private init; }
 
@@ -139,12 +135,12 @@ internal sealed record LdapResponse(int MessageId, LdapOperation Operation, int 
 
     private static LdapEntry ReadEntry(AsnReader body)
     {
-        var dn = StrictUtf8.GetString(body.ReadOctetString());
+        var dn = StrictText.Utf8.GetString(body.ReadOctetString());
         var values = new List<(string Name, byte[] Value)>();
         for (var attributes = body.ReadSequence(); attributes.HasData; )
         {
             var attribute = attributes.ReadSequence();
-            var name = StrictUtf8.GetString(attribute.ReadOctetString());
+            var name = StrictText.Utf8.GetString(attribute.ReadOctetString());
             for (var set = attribute.ReadSetOf(); set.HasData; )
             {
                 values.Add((name, set.ReadOctetString()));

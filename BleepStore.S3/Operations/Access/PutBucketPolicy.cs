@@ -1,4 +1,5 @@
 using System.Text;
+using BleepStore.Common;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Operations.Objects;
@@ -19,11 +20,6 @@ internal sealed partial class PutBucketPolicy(
 ) : IS3Operation
 {
     private const string ConfirmHeader = "x-amz-confirm-remove-self-bucket-access";
-
-    private static readonly UTF8Encoding StrictUtf8 = new(
-        encoderShouldEmitUTF8Identifier: false,
-        throwOnInvalidBytes: true
-    );
 
     public static S3OperationDefinition Definition { get; } =
         new("PutBucketPolicy", "PUT", S3Resource.Bucket)
@@ -50,7 +46,7 @@ internal sealed partial class PutBucketPolicy(
         var text = "";
         try
         {
-            text = StrictUtf8.GetString(bytes);
+            text = StrictText.Utf8.GetString(bytes);
             BucketPolicyRules.CheckSize(text);
             accepted = await AcceptAsync(request, text, cancellationToken);
         }

@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using System.Text;
+using BleepStore.Common;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Operations.Buckets;
@@ -7,11 +8,6 @@ namespace BleepStore.S3.Operations.Buckets;
 /// <summary>Encodes a listing position as an opaque token.</summary>
 internal static class ContinuationToken
 {
-    private static readonly UTF8Encoding StrictUtf8 = new(
-        encoderShouldEmitUTF8Identifier: false,
-        throwOnInvalidBytes: true
-    );
-
     public static string Encode(string after) => "1" + Base64Url.EncodeToString(Encoding.UTF8.GetBytes(after));
 
     /// <summary>Returns the key, prefix or bucket name after which the listing resumes.</summary>
@@ -22,7 +18,7 @@ internal static class ContinuationToken
         {
             if (token.StartsWith('1') && token.Length > 1)
             {
-                return StrictUtf8.GetString(Base64Url.DecodeFromChars(token.AsSpan(1)));
+                return StrictText.Utf8.GetString(Base64Url.DecodeFromChars(token.AsSpan(1)));
             }
         }
         catch (Exception e) when (e is FormatException or ArgumentException)

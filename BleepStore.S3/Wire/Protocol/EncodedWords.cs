@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using BleepStore.Common;
 
 namespace BleepStore.S3.Wire.Protocol;
 
@@ -143,7 +144,7 @@ internal static class EncodedWords
     private static Encoding? FindCharset(string name) =>
         name.ToUpperInvariant() switch
         {
-            "UTF-8" => new UTF8Encoding(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true),
+            "UTF-8" => StrictText.Utf8,
             "US-ASCII" or "ISO-8859-1" => Encoding.Latin1,
             _ => null,
         };

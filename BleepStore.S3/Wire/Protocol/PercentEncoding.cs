@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using BleepStore.Common;
 
 namespace BleepStore.S3.Wire.Protocol;
 
@@ -9,10 +10,6 @@ namespace BleepStore.S3.Wire.Protocol;
 /// </summary>
 internal static class PercentEncoding
 {
-    private static readonly UTF8Encoding StrictUtf8 = new(
-        encoderShouldEmitUTF8Identifier: false,
-        throwOnInvalidBytes: true
-    );
     private static readonly SearchValues<char> Unreserved = SearchValues.Create(
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~"
     );
@@ -61,7 +58,7 @@ internal static class PercentEncoding
                 }
             }
 
-            return StrictUtf8.GetString(bytes, 0, count);
+            return StrictText.Utf8.GetString(bytes, 0, count);
         }
         catch (DecoderFallbackException e)
         {

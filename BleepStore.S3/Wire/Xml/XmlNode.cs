@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
 using System.Xml;
+using BleepStore.Common;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Wire.Xml;
@@ -16,11 +17,6 @@ internal sealed record XmlNode
 {
     private const int MaxQuotedLength = 64;
     private const int MaxParserMessageLength = 256;
-
-    private static readonly UTF8Encoding StrictUtf8 = new(
-        encoderShouldEmitUTF8Identifier: false,
-        throwOnInvalidBytes: true
-    );
 
     // Character checking is disabled because object keys may contain control characters, sent as character references.
     private static readonly XmlReaderSettings Settings = new()
@@ -133,7 +129,7 @@ internal sealed record XmlNode
         try
         {
             // Decode before parsing so that an XML declaration or byte order mark cannot select another encoding.
-            var text = StrictUtf8.GetString(StripBom(document.Span));
+            var text = StrictText.Utf8.GetString(StripBom(document.Span));
             RejectLongTags(text);
             using var source = new StringReader(text);
             using var reader = XmlReader.Create(source, Settings);

@@ -72,11 +72,11 @@ internal static class DiskFiles
         }
 
         var bytes = new byte[Math.Min(file.Length, MaxBytes)];
-        ReadOnlySpan<byte> json = bytes.AsSpan(0, file.Read(bytes, 0));
+        using var json = new MemoryStream(bytes, 0, file.Read(bytes, 0));
         try
         {
             return
-                JsonSerializer.Deserialize(json.StartsWith("\uFEFF"u8) ? json[3..] : json, type)
+                JsonSerializer.Deserialize(json, type)
                     is { Format: Format } value
                 ? value
                 : throw new InvalidDataException($"{path} was written by a newer release.");

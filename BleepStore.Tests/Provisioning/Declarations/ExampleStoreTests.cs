@@ -138,7 +138,7 @@ public sealed class ExampleStoreTests : IAsyncLifetime
             new UTF8Encoding(true),
             Encoding.Unicode,
             Encoding.BigEndianUnicode,
-            new UnicodeEncoding(false, false),
+            new UTF8Encoding(false),
             Encoding.UTF32,
         ];
         foreach (
@@ -152,7 +152,7 @@ public sealed class ExampleStoreTests : IAsyncLifetime
 
         await File.WriteAllTextAsync(_site.Join("saved.yaml"), "# Grüße\n" + _example, Encoding.Latin1, Token);
         (await _site.RunAsync(2, "config", "apply", _site.Join("saved.yaml"))).ShouldContain(
-            "saved.yaml:1: the character in column 5 is not UTF-8"
+            "saved.yaml: the file contains invalid bytes"
         );
         (
             await _site.RunAsync(

@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using System.Collections.Immutable;
 using System.Text;
+using BleepStore.Common;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
@@ -71,7 +72,7 @@ internal sealed class IamPaginator(IMetadataStore metadata)
 
         try
         {
-            return new UTF8Encoding(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true).GetString(
+            return StrictText.Utf8.GetString(
                 Base64Url.DecodeFromChars(marker)
             );
         }
