@@ -12,12 +12,6 @@ namespace BleepStore.Storage.Checksums;
 /// </summary>
 public static class Crc32C
 {
-    private const uint ReflectedPolynomial = 0x82F63B78;
-
-    // In reflected form the highest bit is the constant term.
-    private const uint One = 1u << 31;
-    private const uint XToTheEighth = 1u << 23;
-
     // LongBlock is large enough to amortize the 8 table lookups that combine three CRCs. It is also small enough that most of a 64 KiB
     // input is processed in long blocks, which is the fastest path.
     private const int LongBlock = 4096;
@@ -60,14 +54,6 @@ public static class Crc32C
         return ~register;
     }
 
-    /// <summary>Computes the CRC of two concatenated byte sequences from their individual CRCs.</summary>
-    /// <param name="secondLength">The length of the second sequence in bytes. Must not be negative.</param>
-    public static uint Combine(uint first, uint second, long secondLength)
-    {
-        ArgumentOutOfRangeException.ThrowIfNegative(secondLength);
-        return Multiply(PowerOfX(secondLength), first) ^ second;
-    }
-
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static uint ThreeBlocks(uint register, ref byte first, int block, uint[] shift)
     {
@@ -104,40 +90,12 @@ public static class Crc32C
     /// </summary>
     private static uint[] ShiftTable(int zeroBytes)
     {
-        uint power = PowerOfX(zeroBytes);
         var table = new uint[4 * 256];
         for (int i = 0; i < table.Length; i++)
         {
-            table[i] = Multiply(power, (uint)(i & 0xFF) << (8 * (i >> 8)));
+            table[i] = (uint)CrcPolynomial.Crc32C.Combine((uint)(i & 0xFF) << (8 * (i >> 8)), second: 0, zeroBytes);
         }
 
         return table;
-    }
-
-    /// <summary>Computes x^(8 × <paramref name="bytes"/>) modulo the CRC polynomial, by repeated squaring.</summary>
-    private static uint PowerOfX(long bytes)
-    {
-        uint result = One;
-        for (uint square = XToTheEighth; bytes > 0; bytes >>= 1, square = Multiply(square, square))
-        {
-            if ((bytes & 1) != 0)
-            {
-                result = Multiply(result, square);
-            }
-        }
-
-        return result;
-    }
-
-    private static uint Multiply(uint left, uint right)
-    {
-        uint product = 0;
-        for (uint bit = One; bit != 0; bit >>= 1)
-        {
-            product ^= (left & bit) != 0 ? right : 0;
-            right = (right >> 1) ^ ((right & 1) != 0 ? ReflectedPolynomial : 0);
-        }
-
-        return product;
     }
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using BleepStore.Storage.Checksums;
 
 namespace BleepStore.S3.Wire.Checksums;
 

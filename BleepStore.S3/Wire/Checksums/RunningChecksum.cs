@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.IO.Hashing;
 using System.Security.Cryptography;
+using BleepStore.Storage.Checksums;
 
 namespace BleepStore.S3.Wire.Checksums;
 
@@ -41,8 +42,13 @@ internal abstract class RunningChecksum : IDisposable
 /// <summary>CRC32, CRC32C and CRC64NVME as running checksums.</summary>
 internal sealed class CrcChecksum(ChecksumAlgorithm algorithm) : RunningChecksum
 {
-    private readonly CrcPolynomial _polynomial = PolynomialOf(algorithm);
-    private ulong _state = PolynomialOf(algorithm).InitialState;
+    private readonly NonCryptographicHashAlgorithm _crc = algorithm switch
+    {
+        ChecksumAlgorithm.Crc32 => new Crc32(),
+        ChecksumAlgorithm.Crc32C => new Crc32(Crc32ParameterSet.Crc32C),
+        ChecksumAlgorithm.Crc64Nvme => new Crc64(Crc64ParameterSet.Nvme),
+        _ => throw new ArgumentOutOfRangeException(nameof(algorithm), algorithm, "Not a CRC."),
+    };
 
     /// <inheritdoc/>
     public override ChecksumAlgorithm Algorithm => algorithm;
@@ -67,10 +73,16 @@ internal sealed class CrcChecksum(ChecksumAlgorithm algorithm) : RunningChecksum
     }
 
     /// <inheritdoc/>
-    public override void Append(ReadOnlySpan<byte> data) => _state = _polynomial.Update(_state, data);
+    public override void Append(ReadOnlySpan<byte> data) => _crc.Append(data);
 
     /// <inheritdoc/>
-    public override byte[] Finish() => ToBytes(algorithm, _polynomial.Finish(_state));
+    public override byte[] Finish()
+    {
+        // The library returns a reflected CRC in little-endian order.
+        var crc = _crc.GetHashAndReset();
+        Array.Reverse(crc);
+        return crc;
+    }
 }
 
 /// <summary>Incremental MD5 and SHA checksums.</summary>

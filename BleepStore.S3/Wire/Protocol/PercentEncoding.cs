@@ -10,13 +10,6 @@ namespace BleepStore.S3.Wire.Protocol;
 /// </summary>
 internal static class PercentEncoding
 {
-    private static readonly SearchValues<char> Unreserved = SearchValues.Create(
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~"
-    );
-    private static readonly SearchValues<char> UnreservedAndSlash = SearchValues.Create(
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~/"
-    );
-
     /// <summary>Removes one level of percent-encoding. The resulting bytes must be valid UTF-8.</summary>
     /// <exception cref="S3Exception">InvalidURI: an escape is malformed, the result is not UTF-8, or a character is invalid in a request line.</exception>
     public static string Decode(ReadOnlySpan<char> text, bool plusIsSpace)
@@ -74,25 +67,8 @@ internal static class PercentEncoding
     /// <param name="keepSlash">True to leave <c>/</c> unescaped, as needed for paths and for object keys in list responses.</param>
     public static string Encode(string text, bool keepSlash)
     {
-        if (!text.AsSpan().ContainsAnyExcept(keepSlash ? UnreservedAndSlash : Unreserved))
-        {
-            return text;
-        }
-
-        var builder = new StringBuilder(text.Length * 2);
-        foreach (var b in Encoding.UTF8.GetBytes(text))
-        {
-            if (b < 0x80 && (keepSlash ? UnreservedAndSlash : Unreserved).Contains((char)b))
-            {
-                builder.Append((char)b);
-            }
-            else
-            {
-                builder.Append('%').Append("0123456789ABCDEF"[b >> 4]).Append("0123456789ABCDEF"[b & 15]);
-            }
-        }
-
-        return builder.ToString();
+        var escaped = Uri.EscapeDataString(text);
+        return keepSlash ? escaped.Replace("%2F", "/", StringComparison.Ordinal) : escaped;
     }
 
     private static int HexValue(char c) => char.IsAsciiDigit(c) ? c - '0' : (c | 0x20) - 'a' + 10;

@@ -67,7 +67,7 @@ public sealed class Crc32CTests
         {
             uint first = Crc32C.Append(0, bytes.AsSpan(0, cut));
             uint second = Crc32C.Append(0, bytes.AsSpan(cut));
-            Crc32C.Combine(first, second, bytes.Length - cut).ShouldBe(whole, $"cut at {cut}");
+            CrcPolynomial.Crc32C.Combine(first, second, bytes.Length - cut).ShouldBe(whole, $"cut at {cut}");
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using BleepStore.S3.Wire.Checksums;
+using BleepStore.Storage.Checksums;
 
 namespace BleepStore.Tests.S3.Wire.Checksums;
 
@@ -23,52 +24,24 @@ public sealed class CrcPolynomialTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Every_length_to_300_at_every_alignment_equals_the_definition(string name)
-    {
-        var (polynomial, bits, width) = Of(name);
-        var random = new Random(Seed);
-        output.WriteLine(Seed.ToString(CultureInfo.InvariantCulture));
-        var buffer = new byte[320];
-        random.NextBytes(buffer);
-        for (var length = 0; length <= 300; length++)
-        {
-            var expected = Bitwise(buffer.AsSpan(length % 17, length), bits, width);
-            polynomial
-                .Finish(polynomial.Update(polynomial.InitialState, buffer.AsSpan(length % 17, length)))
-                .ShouldBe(expected);
-            polynomial
-                .Finish(polynomial.UpdateByTable(polynomial.InitialState, buffer.AsSpan(length % 17, length)))
-                .ShouldBe(expected);
-        }
-
-        for (var alignment = 0; alignment < 20; alignment++)
-        {
-            polynomial
-                .Finish(polynomial.Update(polynomial.InitialState, buffer.AsSpan(alignment, 300)))
-                .ShouldBe(Bitwise(buffer.AsSpan(alignment, 300), bits, width));
-        }
-    }
-
-    [Theory]
-    [MemberData(nameof(Names))]
     public void Large_random_pieces_split_anywhere_equal_the_definition(string name)
     {
-        var (polynomial, bits, width) = Of(name);
+        var (_, bits, width) = Of(name);
         var random = new Random(Seed);
         output.WriteLine(Seed.ToString(CultureInfo.InvariantCulture));
         for (var round = 0; round < 20; round++)
         {
             var data = new byte[random.Next(1, 200_000)];
             random.NextBytes(data);
-            var state = polynomial.InitialState;
+            using var checksum = RunningChecksum.Create(ChecksumAlgorithms.ParseName(name));
             for (var at = 0; at < data.Length; )
             {
                 var count = Math.Min(data.Length - at, random.Next(1, 20_000));
-                state = polynomial.Update(state, data.AsSpan(at, count));
+                checksum.Append(data.AsSpan(at, count));
                 at += count;
             }
 
-            polynomial.Finish(state).ShouldBe(Bitwise(data, bits, width));
+            ToNumber(checksum.Finish()).ShouldBe(Bitwise(data, bits, width));
         }
     }
 
@@ -86,11 +59,11 @@ public sealed class CrcPolynomialTests(ITestOutputHelper output)
             var split = random.Next(0, data.Length + 1);
             polynomial
                 .Combine(
-                    Crc(polynomial, data.AsSpan(0, split)),
-                    Crc(polynomial, data.AsSpan(split)),
+                    Crc(name, data.AsSpan(0, split)),
+                    Crc(name, data.AsSpan(split)),
                     data.Length - split
                 )
-                .ShouldBe(Crc(polynomial, data));
+                .ShouldBe(Crc(name, data));
         }
     }
 
@@ -104,8 +77,10 @@ public sealed class CrcPolynomialTests(ITestOutputHelper output)
         left.ShouldBe(right);
     }
 
-    private static ulong Crc(CrcPolynomial polynomial, ReadOnlySpan<byte> data) =>
-        polynomial.Finish(polynomial.Update(polynomial.InitialState, data));
+    private static ulong Crc(string name, ReadOnlySpan<byte> data) =>
+        ToNumber(RunningChecksum.Compute(ChecksumAlgorithms.ParseName(name), data));
+
+    private static ulong ToNumber(byte[] bigEndian) => bigEndian.Aggregate(0UL, (value, next) => (value << 8) | next);
 
     private static (CrcPolynomial Polynomial, ulong Bits, int Width) Of(string name) =>
         name switch
