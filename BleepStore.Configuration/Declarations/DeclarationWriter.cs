@@ -1,8 +1,9 @@
 using System.Globalization;
-using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using BleepStore.Configuration.Sources;
+using YamlDotNet.Core;
+using YamlDotNet.Core.Events;
 
 namespace BleepStore.Configuration.Declarations;
 
@@ -23,69 +24,68 @@ internal static partial class DeclarationWriter
             _ => JsonValue.Create(EscapeText((string?)node ?? "")),
         };
 
-    public static string ToYaml(JsonNode root) => string.Join('\n', LinesOf(root));
+    public static string ToYaml(JsonNode root)
+    {
+        using var yaml = new StringWriter(CultureInfo.InvariantCulture);
+        var emitter = new Emitter(yaml, EmitterSettings.Default.WithNewLine("\n").WithIndentedSequences());
+        emitter.Emit(new StreamStart());
+        emitter.Emit(new DocumentStart());
+        Emit(emitter, root);
+        emitter.Emit(new DocumentEnd(isImplicit: true));
+
+        // Escaping everything outside ASCII keeps the file intact when a terminal or a shell changes the encoding of the output.
+        var runes = yaml.ToString().TrimEnd().EnumerateRunes();
+        return string.Concat(runes.Select(rune => rune.IsAscii ? rune.ToString() : $"\\U{rune.Value:X8}"));
+    }
 
     private static string EscapeText(string text) =>
         Placeholder().Replace(text, "$0$0") is var escaped && Expander.Expand(escaped) == (text, null)
             ? escaped
             : "$" + escaped;
 
-    private static IEnumerable<string> LinesOf(JsonNode node) =>
-        node is JsonObject map
-            ? map.SelectMany(entry => LinesOfEntry(entry.Key, entry.Value!))
-            : node.AsArray().SelectMany(item => LinesOfItem(item!));
-
-    private static IEnumerable<string> LinesOfEntry(string key, JsonNode value) =>
-        FindInline(value) is { } inline
-            ? [$"{Quote(key)}: {inline}"]
-            : LinesOf(value).Select(line => "  " + line).Prepend(Quote(key) + ":");
-
-    private static IEnumerable<string> LinesOfItem(JsonNode item)
+    private static void Emit(Emitter emitter, JsonNode node)
     {
-        var lines = FindInline(item) is { } inline ? [inline] : LinesOf(item);
-        return lines.Select((line, index) => (index == 0 ? "- " : "  ") + line);
+        switch (node)
+        {
+            case JsonObject map:
+                emitter.Emit(new MappingStart());
+                foreach (var (key, value) in map)
+                {
+                    emitter.Emit(ToScalar(key));
+                    Emit(emitter, value!);
+                }
+
+                emitter.Emit(new MappingEnd());
+                break;
+            case JsonArray list:
+                emitter.Emit(new SequenceStart(AnchorName.Empty, TagName.Empty, isImplicit: true, SequenceStyle.Block));
+                foreach (var item in list)
+                {
+                    Emit(emitter, item!);
+                }
+
+                emitter.Emit(new SequenceEnd());
+                break;
+            default:
+                emitter.Emit(ToScalar((string)node!));
+                break;
+        }
     }
 
-    private static string? FindInline(JsonNode node) =>
-        node switch
-        {
-            JsonObject map => map.Count == 0 ? "{}" : null,
-            JsonArray list => list.Count < 5
-            && list.All(item => item is JsonValue value && value.GetValue<string>().Length < 64)
-                ? $"[{string.Join(", ", list.Select(item => Quote((string)item!)))}]"
-                : null,
-            _ => Quote((string)node!),
-        };
+    private static Scalar ToScalar(string text) =>
+        new(AnchorName.Empty, TagName.Empty, text, StyleOf(text), isPlainImplicit: true, isQuotedImplicit: true);
 
-    private static string Quote(string text)
+    private static ScalarStyle StyleOf(string text)
     {
-        if (Plain().IsMatch(text) && !text.Equals("null", StringComparison.OrdinalIgnoreCase))
+        // Only double quotes allow escapes.
+        if (text.AsSpan().ContainsAnyExceptInRange(' ', '~'))
         {
-            return text;
+            return ScalarStyle.DoubleQuoted;
         }
 
-        return !text.EnumerateRunes().Any(NeedsEscape)
-            ? $"'{text.Replace("'", "''", StringComparison.Ordinal)}'"
-            : $"\"{string.Concat(text.EnumerateRunes().Select(Escape))}\"";
+        var isNull = text.Equals("null", StringComparison.OrdinalIgnoreCase);
+        return Plain().IsMatch(text) && !isNull ? ScalarStyle.Plain : ScalarStyle.SingleQuoted;
     }
-
-    private static string Escape(Rune rune)
-    {
-        if (rune.Value is '"' or '\\')
-        {
-            return "\\" + rune.ToString();
-        }
-
-        if (NeedsEscape(rune))
-        {
-            return "\\U" + rune.Value.ToString("X8", CultureInfo.InvariantCulture);
-        }
-
-        return rune.ToString();
-    }
-
-    // Escaping everything outside ASCII keeps the file intact when a terminal or a shell changes the encoding of the output.
-    private static bool NeedsEscape(Rune rune) => rune.Value is < ' ' or > '~';
 
     [GeneratedRegex(@"\$+(?=\{)", RegexOptions.CultureInvariant, matchTimeoutMilliseconds: 1000)]
     private static partial Regex Placeholder();

@@ -390,8 +390,10 @@ public sealed class ConfigApplyTests : IAsyncDisposable
                 text,
                 new JsonArray(text, "b")
             );
-            using var file = new TemporaryFile(DeclarationWriter.ToYaml(DeclarationWriter.Escape(tree)!));
+            var yaml = DeclarationWriter.ToYaml(DeclarationWriter.Escape(tree)!);
+            using var file = new TemporaryFile(yaml);
 
+            yaml.All(char.IsAscii).ShouldBeTrue(yaml);
             DeclarationFile
                 .Read(file.Path, new Dictionary<string, string>())
                 .Settings.Select(setting => setting.Value)
