@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using BleepStore.Common;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Admin.Routes;
@@ -20,17 +21,6 @@ internal sealed partial record PastedTime(DateTimeOffset? At, TimeSpan Ago = def
     private const RegexOptions Options =
         RegexOptions.ExplicitCapture | RegexOptions.IgnoreCase | RegexOptions.CultureInvariant;
 
-    private static readonly TimeSpan MaxAgo = TimeSpan.FromDays(36_500);
-
-    // HTTP's three forms without their zone. The last is also that of the date command.
-    private static readonly string[] NamedMonthFormats =
-    [
-        "ddd, d MMM yyyy HH:mm:ss",
-        "d MMM yyyy HH:mm:ss",
-        "dddd, dd-MMM-yy HH:mm:ss",
-        "ddd MMM d HH:mm:ss yyyy",
-    ];
-
     /// <summary>Returns null if the text is invalid or its zone is unknown.</summary>
     /// <param name="local">The zone in which the text was printed, if known. It decides between the meanings of an abbreviation.</param>
     public static PastedTime? Parse(string text, TimeZoneInfo? local = null)
@@ -41,15 +31,9 @@ internal sealed partial record PastedTime(DateTimeOffset? At, TimeSpan Ago = def
             return null;
         }
 
-        if (Relative.Match(text) is { Success: true } relative)
+        if (DurationText.Parse(Relative.Match(text).Groups["duration"].Value) is { } ago)
         {
-            var seconds = relative
-                .Groups["count"]
-                .Captures.Zip(relative.Groups["unit"].Captures)
-                .Sum(part =>
-                    double.Parse(part.First.Value, CultureInfo.InvariantCulture) * SecondsOf(part.Second.Value[0])
-                );
-            return seconds <= MaxAgo.TotalSeconds ? new PastedTime(At: null, TimeSpan.FromSeconds(seconds)) : null;
+            return new PastedTime(At: null, ago);
         }
 
         var zone = Zone.Match(text);
@@ -74,11 +58,7 @@ internal sealed partial record PastedTime(DateTimeOffset? At, TimeSpan Ago = def
 
     public DateTimeOffset Resolve(DateTimeOffset now) => At ?? now - Ago;
 
-    [GeneratedRegex(
-        @"^-?((?<count>[0-9]{1,9}(\.[0-9]+)?) ?(?<unit>[wdhs]|(?-i:m)) ?)+(ago)?$",
-        Options,
-        TimeoutMilliseconds
-    )]
+    [GeneratedRegex("^-?(?<duration>.*?)(ago)?$", Options, TimeoutMilliseconds)]
     private static partial Regex Relative { get; }
 
     // Follows the time of day, or a date without one. Go prints an offset and a name, and the date command prints the year after the zone.
@@ -97,26 +77,17 @@ internal sealed partial record PastedTime(DateTimeOffset? At, TimeSpan Ago = def
     private static DateTimeOffset? ParseWithoutZone(string text) =>
         Timestamp.Parse(text + "Z", TimestampSyntax.DateOrTime);
 
-    private static DateTimeOffset? ParseNamedMonth(string text) =>
-        DateTimeOffset.TryParseExact(
-            text,
-            NamedMonthFormats,
-            CultureInfo.InvariantCulture,
-            DateTimeStyles.AllowInnerWhite | DateTimeStyles.AssumeUniversal,
-            out var time
-        )
-            ? time
-            : null;
-
-    private static int SecondsOf(char unit) =>
-        char.ToLowerInvariant(unit) switch
+    // A weekday that does not fit the date shows a typing error.
+    private static DateTimeOffset? ParseNamedMonth(string text)
+    {
+        if ((HttpDate.Parse(text + " GMT") ?? HttpDate.Parse(text)) is not { } time)
         {
-            'w' => 604_800,
-            'd' => 86_400,
-            'h' => 3600,
-            'm' => 60,
-            _ => 1,
-        };
+            return null;
+        }
+
+        var weekday = time.ToString("ddd", CultureInfo.InvariantCulture);
+        return char.IsAsciiDigit(text[0]) || text.StartsWith(weekday, StringComparison.OrdinalIgnoreCase) ? time : null;
+    }
 
     private static TimeSpan? FindOffset(string name, DateTime clock, TimeZoneInfo? local)
     {

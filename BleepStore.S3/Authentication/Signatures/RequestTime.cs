@@ -11,16 +11,6 @@ internal static class RequestTime
 
     private const string Basic = "yyyyMMdd'T'HHmmss'Z'";
 
-    private static readonly string[] HttpDates =
-    [
-        "dd MMM yyyy HH:mm:ss 'GMT'",
-        "dd MMM yyyy HH:mm:ss 'UTC'",
-        "dd MMM yyyy HH:mm:ss zzz",
-        "dd-MMM-yy HH:mm:ss 'GMT'",
-        "ddd MMM d HH:mm:ss yyyy",
-        Basic,
-    ];
-
     /// <summary>Parses ISO 8601 basic format only, such as <c>20130524T000000Z</c>.</summary>
     public static bool TryParseBasic(ReadOnlySpan<char> text, out DateTimeOffset time) =>
         DateTimeOffset.TryParseExact(
@@ -34,16 +24,12 @@ internal static class RequestTime
     /// <summary>Parses an HTTP date, an RFC 822 date with a UTC offset, or ISO 8601 basic format. Rejects times before 1970.</summary>
     public static bool TryParseHttp(ReadOnlySpan<char> text, out DateTimeOffset time)
     {
-        const DateTimeStyles styles =
-            DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal | DateTimeStyles.AllowInnerWhite;
-        return DateTimeOffset.TryParseExact(
-                HttpDate.WithoutWeekday(text.Trim()),
-                HttpDates,
-                CultureInfo.InvariantCulture,
-                styles,
-                out time
-            )
-            && time >= DateTimeOffset.UnixEpoch;
+        if (!TryParseBasic(text.Trim(), out time))
+        {
+            time = HttpDate.Parse(text.ToString()) ?? DateTimeOffset.MinValue;
+        }
+
+        return time >= DateTimeOffset.UnixEpoch;
     }
 
     public static string ToBasic(DateTimeOffset time) => time.ToString(Basic, CultureInfo.InvariantCulture);

@@ -8,20 +8,21 @@ internal static class HttpDate
     private static readonly string[] Formats =
     [
         "d MMM yyyy HH:mm:ss 'GMT'",
+        "d MMM yyyy HH:mm:ss 'UTC'",
+        "d MMM yyyy HH:mm:ss zzz",
         "d MMM yy HH:mm:ss 'GMT'",
         "dd-MMM-yy HH:mm:ss 'GMT'",
         "ddd MMM d HH:mm:ss yyyy",
-        "ddd MMM  d HH:mm:ss yyyy",
     ];
 
-    /// <summary>Parses the three formats in RFC 9110, section 5.6.7, and the short days and years of RFC 1123. Returns null for other input.</summary>
+    /// <summary>Parses the three formats in RFC 9110, section 5.6.7, and the short days, years and zones of RFC 1123. Returns null otherwise.</summary>
     public static DateTimeOffset? Parse(string? text) =>
         text is not null
         && DateTimeOffset.TryParseExact(
             WithoutWeekday(text.AsSpan().Trim()),
             Formats,
             CultureInfo.InvariantCulture,
-            DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal,
+            DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal | DateTimeStyles.AllowInnerWhite,
             out var time
         )
             ? time
@@ -31,7 +32,7 @@ internal static class HttpDate
     /// Strips the weekday, which is redundant and which some clients get wrong. Returns an empty span if the text before the first comma is
     /// not a weekday.
     /// </summary>
-    public static ReadOnlySpan<char> WithoutWeekday(ReadOnlySpan<char> text)
+    private static ReadOnlySpan<char> WithoutWeekday(ReadOnlySpan<char> text)
     {
         var comma = text.IndexOf(',');
         if (comma < 0)
@@ -43,8 +44,8 @@ internal static class HttpDate
         for (var day = DayOfWeek.Sunday; day <= DayOfWeek.Saturday; day++)
         {
             if (
-                text[..comma].SequenceEqual(format.GetAbbreviatedDayName(day))
-                || text[..comma].SequenceEqual(format.GetDayName(day))
+                text[..comma].Equals(format.GetAbbreviatedDayName(day), StringComparison.OrdinalIgnoreCase)
+                || text[..comma].Equals(format.GetDayName(day), StringComparison.OrdinalIgnoreCase)
             )
             {
                 return text[(comma + 1)..].TrimStart();
