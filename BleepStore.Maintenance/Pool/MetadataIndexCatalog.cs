@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
@@ -11,7 +12,6 @@ namespace BleepStore.Maintenance.Pool;
 /// <summary>Stores the shard index in the metadata, as the rows of <see cref="PoolIndexRows"/>.</summary>
 internal sealed class MetadataIndexCatalog(IMetadataStore metadata, TimeProvider time) : IIndexCatalog
 {
-    private const int RowsPerQuery = 1000;
     private const int RowsPerCommand = 256;
 
     private readonly IndexPageRows _pages = new(metadata, time);
@@ -21,21 +21,15 @@ internal sealed class MetadataIndexCatalog(IMetadataStore metadata, TimeProvider
         var ranges = new List<BlobRange>();
         if (await FindTermAsync(cancellationToken) is { } term)
         {
-            ImmutableArray<KeyValuePair<string, string>> rows = [];
-            do
+            var rows = metadata.EnumeratePropertiesAsync(PoolIndexRows.MarkPrefix, after: null, cancellationToken);
+            await foreach (var (name, value) in rows)
             {
-                rows = await metadata.ListPropertiesAsync(
-                    PoolIndexRows.MarkPrefix,
-                    rows.IsEmpty ? null : rows[^1].Key,
-                    RowsPerQuery,
-                    cancellationToken
-                );
-                ranges.AddRange(
-                    rows.Select(row => (First: PoolIndexRows.Parse(row.Key), Mark: PoolIndexRows.DecodeMark(row.Value)))
-                        .Where(row => row.Mark.Term == term && row.Mark.Sealed != UInt128.Zero)
-                        .Select(row => new BlobRange(row.First, row.Mark.Sealed))
-                );
-            } while (rows.Length == RowsPerQuery);
+                var mark = PoolIndexRows.DecodeMark(value);
+                if (mark.Term == term && mark.Sealed != UInt128.Zero)
+                {
+                    ranges.Add(new BlobRange(PoolIndexRows.Parse(name), mark.Sealed));
+                }
+            }
         }
 
         return new IndexCoverage(ranges);

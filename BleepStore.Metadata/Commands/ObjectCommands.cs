@@ -145,168 +145,25 @@ public sealed record RecallOperation : MetadataCommand<bool>
 }
 
 /// <summary>Replaces the access control list of an object.</summary>
-public sealed record SetObjectAcl : MetadataCommand<WriteOutcome>
+public sealed record SetObjectAcl : ObjectChange
 {
-    public required string Bucket { get; init; }
-
-    public required long BucketId { get; init; }
-
-    public required string Key { get; init; }
-
-    /// <summary>The version to update, or null for the current object.</summary>
-    public string? VersionId { get; init; }
-
     public required AccessControlList Acl { get; init; }
-
-    /// <summary>
-    /// The expected <see cref="ObjectRecord.Order"/> (unique write timestamp) of the version, or null to skip the check. The check makes
-    /// the command fail if the object was replaced after the request was authorized.
-    /// </summary>
-    public long? ObjectOrder { get; init; }
-
-    public EventIntent? Event { get; init; }
 
     /// <inheritdoc/>
     public override WriteOutcome Apply(IMetadataTransaction transaction) =>
-        ObjectChange.Apply(
-            transaction,
-            this,
-            Bucket,
-            BucketId,
-            (Key, VersionId),
-            ObjectOrder,
-            Event,
-            VersionAttributes.Acl,
+        Update(transaction, VersionAttributes.Acl,
             current => current with { Acl = Acl }
         );
 }
 
 /// <summary>Replaces an object's tags. An empty list removes them.</summary>
-public sealed record SetObjectTags : MetadataCommand<WriteOutcome>
+public sealed record SetObjectTags : ObjectChange
 {
-    public required string Bucket { get; init; }
-
-    public required long BucketId { get; init; }
-
-    public required string Key { get; init; }
-
-    /// <summary>The version to update, or null for the current object.</summary>
-    public string? VersionId { get; init; }
-
     public required ImmutableArray<KeyValuePair<string, string>> Tags { get; init; }
-
-    /// <summary>
-    /// The expected <see cref="ObjectRecord.Order"/> (unique write timestamp) of the version, or null to skip the check. The check makes
-    /// the command fail if the object was replaced after the request was authorized.
-    /// </summary>
-    public long? ObjectOrder { get; init; }
-
-    public EventIntent? Event { get; init; }
 
     /// <inheritdoc/>
     public override WriteOutcome Apply(IMetadataTransaction transaction) =>
-        ObjectChange.Apply(
-            transaction,
-            this,
-            Bucket,
-            BucketId,
-            (Key, VersionId),
-            ObjectOrder,
-            Event,
-            VersionAttributes.Tags,
+        Update(transaction, VersionAttributes.Tags,
             current => current with { Tags = Tags }
         );
-}
-
-/// <summary>Updates a version's metadata without changing its data, its position in the key's history or its modification time.</summary>
-internal static class ObjectChange
-{
-    /// <summary>Updates a version's Object Lock settings. The change is rejected if the callback returns null.</summary>
-    public static WriteOutcome ApplyToLock(
-        IMetadataTransaction transaction,
-        MetadataCommand<WriteOutcome> command,
-        string bucketName,
-        long bucketId,
-        (string Key, string? VersionId) name,
-        EventIntent? intent,
-        VersionAttributes attribute,
-        Func<ObjectLock, ObjectLock?> change
-    ) =>
-        transaction.FindBucket(bucketName, bucketId) is { ObjectLockEnabled: false }
-            ? new WriteOutcome(WriteStatus.BucketNotLocked)
-            : Apply(transaction, command, bucketName, bucketId, name, order: null, intent, attribute, version =>
-                change(version.Lock) is { } changed ? version with { Lock = changed } : null
-            );
-
-    /// <summary>Updates the current or specified version. Returns ObjectLocked if the callback returns null.</summary>
-    /// <param name="attribute">What the request sets. It is replicated even if it keeps its value, which may differ at a destination.</param>
-    public static WriteOutcome Apply(
-        IMetadataTransaction transaction,
-        MetadataCommand<WriteOutcome> command,
-        string bucketName,
-        long bucketId,
-        (string Key, string? VersionId) name,
-        long? order,
-        EventIntent? intent,
-        VersionAttributes attribute,
-        Func<ObjectRecord, ObjectRecord?> change
-    )
-    {
-        if (transaction.FindBucket(bucketName, bucketId) is not { } bucket)
-        {
-            return new WriteOutcome(WriteStatus.BucketMissing);
-        }
-
-        var current = transaction.FindObject(bucketId, name.Key);
-        var version =
-            name.VersionId is not { } versionId || current?.VersionId == versionId
-                ? current
-                : transaction.FindVersion(bucketId, name.Key, versionId);
-        if (version is null)
-        {
-            return new WriteOutcome(name.VersionId is null ? WriteStatus.KeyMissing : WriteStatus.VersionMissing);
-        }
-
-        if (version.IsDeleteMarker)
-        {
-            return new WriteOutcome(WriteStatus.IsDeleteMarker, VersionId: version.VersionId);
-        }
-
-        if (order is not null && order != version.Order)
-        {
-            return new WriteOutcome(WriteStatus.ObjectChanged);
-        }
-
-        if (change(version) is not { } changed)
-        {
-            return new WriteOutcome(WriteStatus.ObjectLocked);
-        }
-
-        changed = transaction.ReplicateChange(bucket, changed, attribute, command.Time);
-        Invariant.Check(
-            changed.Key == version.Key && changed.Order == version.Order && changed.Segments == version.Segments,
-            "A change of tags, ACL or lock must keep the version and its data."
-        );
-        Invariant.Check(
-            version.Lock.AllowsRetention(
-                changed.Lock.Mode,
-                changed.Lock.RetainUntil,
-                command.Time,
-                bypassesGovernance: true
-            ),
-            "Compliance retention must never be shortened."
-        );
-        var changeOrder = transaction.NextOrder(command.Time);
-        if (ReferenceEquals(version, current))
-        {
-            transaction.PutObject(bucketId, changed);
-        }
-        else
-        {
-            transaction.PutVersion(bucketId, changed);
-        }
-
-        transaction.EnqueueEvent(intent, bucketName, version, changeOrder);
-        return WriteOutcome.Of(bucket, version) with { Order = changeOrder };
-    }
 }

@@ -35,17 +35,8 @@ public sealed record SetObjectLockConfiguration : MetadataCommand<WriteOutcome>
 }
 
 /// <summary>Sets, extends or, where permitted, removes a version's retention.</summary>
-public sealed record SetObjectRetention : MetadataCommand<WriteOutcome>
+public sealed record SetObjectRetention : ObjectChange
 {
-    public required string Bucket { get; init; }
-
-    public required long BucketId { get; init; }
-
-    public required string Key { get; init; }
-
-    /// <summary>The version; null for the current object.</summary>
-    public string? VersionId { get; init; }
-
     /// <summary>The mode; <see cref="RetentionMode.None"/> ends the retention.</summary>
     public required RetentionMode Mode { get; init; }
 
@@ -54,18 +45,9 @@ public sealed record SetObjectRetention : MetadataCommand<WriteOutcome>
     /// <summary>True if the caller asked to bypass governance retention and is authorized to do so.</summary>
     public bool BypassesGovernance { get; init; }
 
-    public EventIntent? Event { get; init; }
-
     /// <inheritdoc/>
     public override WriteOutcome Apply(IMetadataTransaction transaction) =>
-        ObjectChange.ApplyToLock(
-            transaction,
-            this,
-            Bucket,
-            BucketId,
-            (Key, VersionId),
-            Event,
-            VersionAttributes.Retention,
+        UpdateLock(transaction, VersionAttributes.Retention,
             before =>
                 before.AllowsRetention(Mode, RetainUntil, Time, BypassesGovernance)
                     ? before with
@@ -78,31 +60,13 @@ public sealed record SetObjectRetention : MetadataCommand<WriteOutcome>
 }
 
 /// <summary>Places or removes a legal hold on a version.</summary>
-public sealed record SetObjectLegalHold : MetadataCommand<WriteOutcome>
+public sealed record SetObjectLegalHold : ObjectChange
 {
-    public required string Bucket { get; init; }
-
-    public required long BucketId { get; init; }
-
-    public required string Key { get; init; }
-
-    /// <summary>The version; null for the current object.</summary>
-    public string? VersionId { get; init; }
-
     public required bool IsOn { get; init; }
-
-    public EventIntent? Event { get; init; }
 
     /// <inheritdoc/>
     public override WriteOutcome Apply(IMetadataTransaction transaction) =>
-        ObjectChange.ApplyToLock(
-            transaction,
-            this,
-            Bucket,
-            BucketId,
-            (Key, VersionId),
-            Event,
-            VersionAttributes.Hold,
+        UpdateLock(transaction, VersionAttributes.Hold,
             before => before with { LegalHold = IsOn ? LegalHold.On : LegalHold.Off }
         );
 }

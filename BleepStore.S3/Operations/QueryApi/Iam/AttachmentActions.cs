@@ -17,15 +17,15 @@ internal sealed class AttachmentActions(IMetadataStore metadata, TimeProvider ti
             .SelectMany(entityType =>
                 new[]
                 {
-                    Define($"Attach{entityType.TypeName}Policy", entityType, AttachAsync) with
+                    entityType.Define($"Attach{entityType.TypeName}Policy", AttachAsync) with
                     {
                         HasResult = false,
                     },
-                    Define($"Detach{entityType.TypeName}Policy", entityType, DetachAsync) with
+                    entityType.Define($"Detach{entityType.TypeName}Policy", DetachAsync) with
                     {
                         HasResult = false,
                     },
-                    Define($"ListAttached{entityType.TypeName}Policies", entityType, ListAsync),
+                    entityType.Define($"ListAttached{entityType.TypeName}Policies", ListAsync),
                 }
             )
             .Append(
@@ -38,17 +38,6 @@ internal sealed class AttachmentActions(IMetadataStore metadata, TimeProvider ti
 
     private static ImmutableArray<IamEntityType> EntityTypes =>
         [IamEntityType.Group, IamEntityType.Role, IamEntityType.User];
-
-    private static QueryAction Define(
-        string name,
-        IamEntityType entityType,
-        Func<QueryRequest, IamEntityType, CancellationToken, ValueTask<QueryResponse>> handler
-    ) =>
-        new(QueryService.Iam, name, (request, cancellationToken) => handler(request, entityType, cancellationToken))
-        {
-            Kind = entityType.Kind,
-            Parameter = entityType.Parameter,
-        };
 
     private async ValueTask<QueryResponse> AttachAsync(
         QueryRequest request,

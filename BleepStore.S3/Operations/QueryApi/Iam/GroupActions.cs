@@ -10,28 +10,30 @@ internal sealed class GroupActions(IMetadataStore metadata, IamPaginator pages, 
 {
     private const string Name = "GroupName";
 
+    private static readonly IamEntityType Entity = IamEntityType.Group;
+
     public IEnumerable<QueryAction> Actions =>
         [
-            Define("CreateGroup", CreateAsync),
-            Define("GetGroup", GetAsync),
-            Define("ListGroups", ListAsync) with
+            Entity.Define("CreateGroup", CreateAsync),
+            Entity.Define("GetGroup", GetAsync),
+            Entity.Define("ListGroups", ListAsync) with
             {
                 Kind = null,
             },
-            Define("UpdateGroup", UpdateAsync) with
+            Entity.Define("UpdateGroup", UpdateAsync) with
             {
                 HasResult = false,
                 NewName = "NewGroupName",
             },
-            Define("DeleteGroup", DeleteAsync) with
+            Entity.Define("DeleteGroup", DeleteAsync) with
             {
                 HasResult = false,
             },
-            Define("AddUserToGroup", AddUserAsync) with
+            Entity.Define("AddUserToGroup", AddUserAsync) with
             {
                 HasResult = false,
             },
-            Define("RemoveUserFromGroup", RemoveUserAsync) with
+            Entity.Define("RemoveUserFromGroup", RemoveUserAsync) with
             {
                 HasResult = false,
             },
@@ -41,9 +43,6 @@ internal sealed class GroupActions(IMetadataStore metadata, IamPaginator pages, 
                 Parameter = "UserName",
             },
         ];
-
-    private static QueryAction Define(string name, QueryHandler handler) =>
-        new(QueryService.Iam, name, handler) { Kind = IdentityKind.Group, Parameter = Name };
 
     private async ValueTask<QueryResponse> CreateAsync(QueryRequest request, CancellationToken cancellationToken)
     {
@@ -124,29 +123,11 @@ internal sealed class GroupActions(IMetadataStore metadata, IamPaginator pages, 
             NewName = newName,
             NewPath = request.FindPath("NewPath", fallback: null),
         };
-        var status = await metadata.ExecuteAsync(rename, cancellationToken);
-        return
-            IamConventions.ToError(status, IdentityKind.Group, status == IdentityStatus.Exists ? newName : name)
-                is { } error
-            ? error
-            : QueryResponse.Success;
+        return await metadata.RenameEntityAsync(rename, cancellationToken);
     }
 
-    private async ValueTask<QueryResponse> DeleteAsync(QueryRequest request, CancellationToken cancellationToken)
-    {
-        var name = request.GetName(Name);
-        return await metadata.DeleteIdentityAsync(
-            new DeleteIdentity
-            {
-                Time = time.GetUtcNow(),
-                AccountId = request.AccountId,
-                Kind = IdentityKind.Group,
-                Name = name,
-            },
-            name,
-            cancellationToken
-        );
-    }
+    private ValueTask<QueryResponse> DeleteAsync(QueryRequest request, CancellationToken cancellationToken) =>
+        metadata.DeleteEntityAsync(request, Entity, time.GetUtcNow(), cancellationToken);
 
     private ValueTask<QueryResponse> AddUserAsync(QueryRequest request, CancellationToken cancellationToken) =>
         ChangeUserAsync(request, new JoinGroup(request.GetName(Name), IamLimits.MaxGroupsPerUser), cancellationToken);

@@ -172,6 +172,37 @@ internal static class IamConventions
             )
             : ToError(status, identity.Kind, identity.Name);
 
+    /// <summary>Renames or moves a user or group.</summary>
+    public static async ValueTask<QueryResponse> RenameEntityAsync(
+        this IMetadataStore metadata,
+        RenameIdentity command,
+        CancellationToken cancellationToken
+    )
+    {
+        var status = await metadata.ExecuteAsync(command, cancellationToken);
+        var name = status == IdentityStatus.Exists ? command.NewName : command.Name;
+        return ToError(status, command.Kind, name) is { } error ? error : QueryResponse.Success;
+    }
+
+    /// <summary>Deletes the user, group or role that a request names.</summary>
+    public static ValueTask<QueryResponse> DeleteEntityAsync(
+        this IMetadataStore metadata,
+        QueryRequest request,
+        IamEntityType entityType,
+        DateTimeOffset now,
+        CancellationToken cancellationToken
+    )
+    {
+        var command = new DeleteIdentity
+        {
+            Time = now,
+            AccountId = request.AccountId,
+            Kind = entityType.Kind,
+            Name = request.GetName(entityType.Parameter),
+        };
+        return metadata.DeleteIdentityAsync(command, command.Name, cancellationToken);
+    }
+
     /// <summary>
     /// Deletes a user, group, role or policy. If it is still in use, returns a DeleteConflict error that says what to remove first.
     /// </summary>

@@ -14,4 +14,14 @@ internal sealed record IamEntityType(IdentityKind Kind, string TypeName, int Max
 
     /// <summary>The request parameter that contains the entity name.</summary>
     public string Parameter => TypeName + "Name";
+
+    /// <summary>Defines an action on one entity of this type.</summary>
+    public QueryAction Define(string name, QueryHandler handler) =>
+        new(QueryService.Iam, name, handler) { Kind = Kind, Parameter = Parameter };
+
+    /// <summary>Defines an action whose handler serves every entity type.</summary>
+    public QueryAction Define(
+        string name,
+        Func<QueryRequest, IamEntityType, CancellationToken, ValueTask<QueryResponse>> handler
+    ) => Define(name, (request, cancellationToken) => handler(request, this, cancellationToken));
 }

@@ -15,29 +15,18 @@ internal sealed class InlinePolicyActions(IMetadataStore metadata, TimeProvider 
         new[] { IamEntityType.User, IamEntityType.Group, IamEntityType.Role }.SelectMany(entityType =>
             new[]
             {
-                Define($"Put{entityType.TypeName}Policy", entityType, PutAsync) with
+                entityType.Define($"Put{entityType.TypeName}Policy", PutAsync) with
                 {
                     HasResult = false,
                 },
-                Define($"Get{entityType.TypeName}Policy", entityType, GetAsync),
-                Define($"List{entityType.TypeName}Policies", entityType, ListAsync),
-                Define($"Delete{entityType.TypeName}Policy", entityType, DeleteAsync) with
+                entityType.Define($"Get{entityType.TypeName}Policy", GetAsync),
+                entityType.Define($"List{entityType.TypeName}Policies", ListAsync),
+                entityType.Define($"Delete{entityType.TypeName}Policy", DeleteAsync) with
                 {
                     HasResult = false,
                 },
             }
         );
-
-    private static QueryAction Define(
-        string name,
-        IamEntityType entityType,
-        Func<QueryRequest, IamEntityType, CancellationToken, ValueTask<QueryResponse>> handler
-    ) =>
-        new(QueryService.Iam, name, (request, cancellationToken) => handler(request, entityType, cancellationToken))
-        {
-            Kind = entityType.Kind,
-            Parameter = entityType.Parameter,
-        };
 
     private async ValueTask<QueryResponse> PutAsync(
         QueryRequest request,

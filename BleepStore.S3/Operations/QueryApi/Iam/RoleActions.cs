@@ -16,31 +16,30 @@ internal sealed class RoleActions(
 {
     private const string Name = "RoleName";
 
+    private static readonly IamEntityType Entity = IamEntityType.Role;
+
     public IEnumerable<QueryAction> Actions =>
         [
-            Define("CreateRole", CreateAsync) with
+            Entity.Define("CreateRole", CreateAsync) with
             {
                 TagAction = "TagRole",
             },
-            Define("GetRole", GetAsync),
-            Define("ListRoles", ListAsync) with
+            Entity.Define("GetRole", GetAsync),
+            Entity.Define("ListRoles", ListAsync) with
             {
                 Kind = null,
             },
-            Define("UpdateRole", UpdateAsync),
-            Define("UpdateRoleDescription", UpdateDescriptionAsync),
-            Define("UpdateAssumeRolePolicy", UpdateTrustAsync) with
+            Entity.Define("UpdateRole", UpdateAsync),
+            Entity.Define("UpdateRoleDescription", UpdateDescriptionAsync),
+            Entity.Define("UpdateAssumeRolePolicy", UpdateTrustAsync) with
             {
                 HasResult = false,
             },
-            Define("DeleteRole", DeleteAsync) with
+            Entity.Define("DeleteRole", DeleteAsync) with
             {
                 HasResult = false,
             },
         ];
-
-    private static QueryAction Define(string name, QueryHandler handler) =>
-        new(QueryService.Iam, name, handler) { Kind = IdentityKind.Role, Parameter = Name };
 
     private async ValueTask<QueryResponse> CreateAsync(QueryRequest request, CancellationToken cancellationToken)
     {
@@ -171,21 +170,8 @@ internal sealed class RoleActions(
         return IamConventions.ToError(status, IdentityKind.Role, name) is { } error ? error : QueryResponse.Success;
     }
 
-    private async ValueTask<QueryResponse> DeleteAsync(QueryRequest request, CancellationToken cancellationToken)
-    {
-        var name = request.GetName(Name);
-        return await metadata.DeleteIdentityAsync(
-            new DeleteIdentity
-            {
-                Time = time.GetUtcNow(),
-                AccountId = request.AccountId,
-                Kind = IdentityKind.Role,
-                Name = name,
-            },
-            name,
-            cancellationToken
-        );
-    }
+    private ValueTask<QueryResponse> DeleteAsync(QueryRequest request, CancellationToken cancellationToken) =>
+        metadata.DeleteEntityAsync(request, Entity, time.GetUtcNow(), cancellationToken);
 
     private static QueryResponse CreateResponse(IdentityRecord role) =>
         QueryResponse.FromXml(xml =>

@@ -11,30 +11,29 @@ internal sealed class UserActions(IMetadataStore metadata, IamPaginator pages, T
 {
     private const string Name = "UserName";
 
+    private static readonly IamEntityType Entity = IamEntityType.User;
+
     public IEnumerable<QueryAction> Actions =>
         [
-            Define("CreateUser", CreateAsync) with
+            Entity.Define("CreateUser", CreateAsync) with
             {
                 TagAction = "TagUser",
             },
-            Define("GetUser", GetAsync),
-            Define("ListUsers", ListAsync) with
+            Entity.Define("GetUser", GetAsync),
+            Entity.Define("ListUsers", ListAsync) with
             {
                 Kind = null,
             },
-            Define("UpdateUser", UpdateAsync) with
+            Entity.Define("UpdateUser", UpdateAsync) with
             {
                 HasResult = false,
                 NewName = "NewUserName",
             },
-            Define("DeleteUser", DeleteAsync) with
+            Entity.Define("DeleteUser", DeleteAsync) with
             {
                 HasResult = false,
             },
         ];
-
-    private static QueryAction Define(string name, QueryHandler handler) =>
-        new(QueryService.Iam, name, handler) { Kind = IdentityKind.User, Parameter = Name };
 
     private async ValueTask<QueryResponse> CreateAsync(QueryRequest request, CancellationToken cancellationToken)
     {
@@ -142,38 +141,18 @@ internal sealed class UserActions(IMetadataStore metadata, IamPaginator pages, T
             return QueryErrors.UnmodifiableEntity;
         }
 
-        var status = await metadata.ExecuteAsync(
-            new RenameIdentity
-            {
-                Time = time.GetUtcNow(),
-                AccountId = request.AccountId,
-                Kind = IdentityKind.User,
-                Name = name,
-                NewName = newName,
-                NewPath = newPath,
-            },
-            cancellationToken
-        );
-        return
-            IamConventions.ToError(status, IdentityKind.User, status == IdentityStatus.Exists ? newName : name)
-                is { } error
-            ? error
-            : QueryResponse.Success;
+        var rename = new RenameIdentity
+        {
+            Time = time.GetUtcNow(),
+            AccountId = request.AccountId,
+            Kind = IdentityKind.User,
+            Name = name,
+            NewName = newName,
+            NewPath = newPath,
+        };
+        return await metadata.RenameEntityAsync(rename, cancellationToken);
     }
 
-    private async ValueTask<QueryResponse> DeleteAsync(QueryRequest request, CancellationToken cancellationToken)
-    {
-        var name = request.GetName(Name);
-        return await metadata.DeleteIdentityAsync(
-            new DeleteIdentity
-            {
-                Time = time.GetUtcNow(),
-                AccountId = request.AccountId,
-                Kind = IdentityKind.User,
-                Name = name,
-            },
-            name,
-            cancellationToken
-        );
-    }
+    private ValueTask<QueryResponse> DeleteAsync(QueryRequest request, CancellationToken cancellationToken) =>
+        metadata.DeleteEntityAsync(request, Entity, time.GetUtcNow(), cancellationToken);
 }
