@@ -1,4 +1,5 @@
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Operations.QueryApi.Iam;
 
