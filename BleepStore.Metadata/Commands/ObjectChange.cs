@@ -78,12 +78,7 @@ public abstract record ObjectChange : MetadataCommand<WriteOutcome>
             "A change of tags, ACL or lock must keep the version and its data."
         );
         Invariant.Check(
-            version.Lock.AllowsRetention(
-                changed.Lock.Mode,
-                changed.Lock.RetainUntil,
-                Time,
-                bypassesGovernance: true
-            ),
+            version.Lock.AllowsRetention(changed.Lock.Mode, changed.Lock.RetainUntil, Time, bypassesGovernance: true),
             "Compliance retention must never be shortened."
         );
         var changeOrder = transaction.NextOrder(Time);

@@ -151,9 +151,7 @@ public sealed record SetObjectAcl : ObjectChange
 
     /// <inheritdoc/>
     public override WriteOutcome Apply(IMetadataTransaction transaction) =>
-        Update(transaction, VersionAttributes.Acl,
-            current => current with { Acl = Acl }
-        );
+        Update(transaction, VersionAttributes.Acl, current => current with { Acl = Acl });
 }
 
 /// <summary>Replaces an object's tags. An empty list removes them.</summary>
@@ -163,7 +161,5 @@ public sealed record SetObjectTags : ObjectChange
 
     /// <inheritdoc/>
     public override WriteOutcome Apply(IMetadataTransaction transaction) =>
-        Update(transaction, VersionAttributes.Tags,
-            current => current with { Tags = Tags }
-        );
+        Update(transaction, VersionAttributes.Tags, current => current with { Tags = Tags });
 }

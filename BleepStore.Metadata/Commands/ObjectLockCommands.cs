@@ -47,15 +47,14 @@ public sealed record SetObjectRetention : ObjectChange
 
     /// <inheritdoc/>
     public override WriteOutcome Apply(IMetadataTransaction transaction) =>
-        UpdateLock(transaction, VersionAttributes.Retention,
-            before =>
-                before.AllowsRetention(Mode, RetainUntil, Time, BypassesGovernance)
-                    ? before with
-                    {
-                        Mode = Mode,
-                        RetainUntil = RetainUntil,
-                    }
-                    : null
+        UpdateLock(transaction, VersionAttributes.Retention, before =>
+            before.AllowsRetention(Mode, RetainUntil, Time, BypassesGovernance)
+                ? before with
+                {
+                    Mode = Mode,
+                    RetainUntil = RetainUntil,
+                }
+                : null
         );
 }
 
@@ -66,7 +65,10 @@ public sealed record SetObjectLegalHold : ObjectChange
 
     /// <inheritdoc/>
     public override WriteOutcome Apply(IMetadataTransaction transaction) =>
-        UpdateLock(transaction, VersionAttributes.Hold,
-            before => before with { LegalHold = IsOn ? LegalHold.On : LegalHold.Off }
+        UpdateLock(transaction, VersionAttributes.Hold, before =>
+            before with
+            {
+                LegalHold = IsOn ? LegalHold.On : LegalHold.Off,
+            }
         );
 }

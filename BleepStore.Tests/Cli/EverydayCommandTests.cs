@@ -6,6 +6,7 @@ using BleepStore.Cli.Printing;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sources;
 using BleepStore.Maintenance.Settings;
+using BleepStore.Tests.Configuration;
 using BleepStore.Tests.Events.Brokers;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Processes;
@@ -354,14 +355,10 @@ public sealed class EverydayCommandTests
         (UsageErrors.Find(CreateRoot().Parse(line.Split(' '))) is null).ShouldBe(isAccepted);
 
     [Fact]
-    public async Task A_user_policy_can_be_YAML_and_a_rate_in_bits_gets_a_warning()
+    public void A_user_policy_can_be_YAML_and_keeps_its_variables()
     {
-        using var directory = new TemporaryDirectory();
-        var file = Path.Join(directory.Path, "bleepstore.yaml");
-        await File.WriteAllTextAsync(
-            file,
+        var options = Load(
             """
-            scrub: {rate: 100Mb}
             auth:
               users:
                 - access_key: app
@@ -370,21 +367,25 @@ public sealed class EverydayCommandTests
                   policies:
                     - Version: "2012-10-17"
                       Statement: [{Effect: Allow, Action: "s3:*", Resource: "arn:aws:s3:::homes/${aws:username}/*"}]
-            """,
-            Token
+            """
         );
 
-        var options = ConfigurationLoader.Load(
-            file,
+        var policy = options.Auth.Users.ShouldHaveSingleItem().Policies.ShouldHaveSingleItem();
+        policy.ShouldContain("\"Resource\":\"arn:aws:s3:::homes/${aws:username}/*\"");
+    }
+
+    [Fact]
+    public void A_rate_in_bits_gets_a_warning() =>
+        Load("scrub: {rate: 100Mb}").KeyWarnings.ShouldHaveSingleItem().ShouldContain("bytes per second, not bits");
+
+    private static BleepStoreOptions Load(string yaml)
+    {
+        using var file = new TemporaryFile(yaml);
+        return ConfigurationLoader.Load(
+            file.Path,
             new Dictionary<string, string>(),
             new Dictionary<string, SourcedValue>()
         );
-
-        options
-            .Auth.Users.Single()
-            .Policies.Single()
-            .ShouldContain("\"Resource\":\"arn:aws:s3:::homes/${aws:username}/*\"");
-        options.KeyWarnings.ShouldHaveSingleItem().ShouldContain("bytes per second, not bits");
     }
 
     private static IEnumerable<Command> Descendants(Command command) =>

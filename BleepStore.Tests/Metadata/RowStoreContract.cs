@@ -23,8 +23,9 @@ public abstract class RowStoreContract<TEngine> : IAsyncLifetime
 
     public async ValueTask DisposeAsync()
     {
-        await _rows.DisposeAsync();
-        _engine.Dispose();
+        // The rows are null if the test was skipped for lack of an emulator.
+        using (_engine)
+            await (_rows?.DisposeAsync() ?? ValueTask.CompletedTask);
         GC.SuppressFinalize(this);
     }
 

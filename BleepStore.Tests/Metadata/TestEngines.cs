@@ -267,7 +267,7 @@ internal static class SharedEngines
 
     public static IMetadataStore Open(Func<Task<IRowStore>> open)
 #pragma warning disable VSTHRD002, RS0030 // See below.
-        => Open(Task.Run(open).Result);
+        => Open(Task.Run(open).GetAwaiter().GetResult());
 #pragma warning restore VSTHRD002, RS0030
 
     public static IMetadataStore Open(IRowStore rows, SharedStoreOptions? options = null)

@@ -326,16 +326,9 @@ internal sealed class StoreRestore(
     /// </summary>
     private async ValueTask<bool> IsWholeObjectAsync(BlobOwner owner, CancellationToken cancellationToken)
     {
-        if (owner.Key is not { } key)
-        {
-            return false;
-        }
-
-        if (await metadata.FindObjectAsync(owner.BucketId, key, cancellationToken) is not { } current)
-        {
-            return false;
-        }
-
-        return current.Order == owner.Order && current.Segments is [{ IsVerbatim: true }];
+        var current = owner.Key is { } key
+            ? await metadata.FindObjectAsync(owner.BucketId, key, cancellationToken)
+            : null;
+        return current is { Segments: [{ IsVerbatim: true }] } && current.Order == owner.Order;
     }
 }

@@ -53,9 +53,7 @@ internal sealed class PostPolicy
     {
         try
         {
-            var text = StrictText.Utf8.GetString(
-                Convert.FromBase64String(base64)
-            );
+            var text = StrictText.Utf8.GetString(Convert.FromBase64String(base64));
             using var document = JsonDocument.Parse(ConvertS3Escapes(text), Json);
             return Read(document.RootElement);
         }

@@ -75,9 +75,7 @@ internal static class DiskFiles
         using var json = new MemoryStream(bytes, 0, file.Read(bytes, 0));
         try
         {
-            return
-                JsonSerializer.Deserialize(json, type)
-                    is { Format: Format } value
+            return JsonSerializer.Deserialize(json, type) is { Format: Format } value
                 ? value
                 : throw new InvalidDataException($"{path} was written by a newer release.");
         }

@@ -30,12 +30,7 @@ internal enum FrameState
 internal sealed class ShardCursor(int index, Slot slot, Shard shard, IDisk? disk, Wakeup fetched, TimeProvider time)
     : IAsyncDisposable
 {
-    private volatile FrameState _state = disk switch
-    {
-        _ when slot.IsMissing => FrameState.Absent,
-        null => FrameState.Unavailable,
-        _ => FrameState.Untried,
-    };
+    private volatile FrameState _state = InitialState(slot, disk);
     private bool _isExhausted = disk is null;
     private long _stripe = -1;
     private Task _fetch = Task.CompletedTask;
@@ -154,6 +149,16 @@ internal sealed class ShardCursor(int index, Slot slot, Shard shard, IDisk? disk
 
         _ = AbandonAsync();
         return ValueTask.CompletedTask;
+    }
+
+    private static FrameState InitialState(Slot slot, IDisk? disk)
+    {
+        if (slot.IsMissing)
+        {
+            return FrameState.Absent;
+        }
+
+        return disk is null ? FrameState.Unavailable : FrameState.Untried;
     }
 
     private async Task AwaitOrCancelAsync(Task read, TimeSpan timeout, CancellationToken cancellationToken)

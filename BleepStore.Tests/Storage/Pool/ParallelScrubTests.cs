@@ -24,12 +24,24 @@ public sealed class ParallelScrubTests : PoolTest
 
         var scrubbing = ScrubAsync(rate: 0, Cancellation);
 
-        await TestTimeout.UntilAsync(() => Disks.TrueForAll(disk => disk.Hung >= ShardVerifier.ShardsPerDisk));
-        Disks.ShouldAllBe(disk => disk.Hung == ShardVerifier.ShardsPerDisk);
+        foreach (var (index, disk) in Disks.Index())
+        {
+            await TestTimeout.UntilAsync(
+                () => disk.Hung >= ShardVerifier.ShardsPerDisk,
+                $"disk {index} reads {ShardVerifier.ShardsPerDisk} shards while the other disks are busy"
+            );
+        }
+
+        Disks
+            .Select(disk => disk.Hung)
+            .ShouldBe(
+                Enumerable.Repeat(ShardVerifier.ShardsPerDisk, Disks.Count),
+                "A disk has too many reads at once."
+            );
         Disks.ForEach(disk => disk.Resume());
         await scrubbing;
-        _checkpoints.Count.ShouldBe(60);
-        _checkpoints.SequenceEqual(_checkpoints.Order()).ShouldBeTrue();
+        _checkpoints.Count.ShouldBe(60, "Each blob must become a checkpoint once.");
+        _checkpoints.ShouldBeInOrder(SortDirection.Ascending, "A resumed scrub would skip a blob.");
         _run.Findings().ShouldBeEmpty();
     }
 

@@ -1,6 +1,7 @@
 using BleepStore.Metadata;
 using BleepStore.Storage;
 using Microsoft.Extensions.DependencyInjection;
+using Xunit.Sdk;
 
 namespace BleepStore.Tests.Support.Servers;
 
@@ -9,14 +10,27 @@ public abstract class ApiHost(TestEngines engines) : IAsyncLifetime
 {
     private IMetadataStore? _metadata;
     private IObjectStorage? _storage;
+    private S3TestHost? _host;
+    private SkipException? _skip;
 
-    internal S3TestHost Host { get; private set; } = null!;
+    /// <summary>The running server. Skips the current test if the emulator of the engine or backend is missing.</summary>
+    internal S3TestHost Host => _host ?? throw _skip!;
 
     public virtual async ValueTask InitializeAsync()
     {
-        _storage = await OpenStorageAsync();
-        _metadata = await OpenMetadataAsync();
-        Host = await S3TestHost.StartAsync(
+        try
+        {
+            _storage = await OpenStorageAsync();
+            _metadata = await OpenMetadataAsync();
+        }
+        catch (SkipException e)
+        {
+            // Only a test can be skipped. A fixture that throws fails all tests of its class.
+            _skip = e;
+            return;
+        }
+
+        _host = await S3TestHost.StartAsync(
             engines,
             _metadata,
             services =>
@@ -34,7 +48,11 @@ public abstract class ApiHost(TestEngines engines) : IAsyncLifetime
 
     public virtual async ValueTask DisposeAsync()
     {
-        await Host.DisposeAsync();
+        if (_host is not null)
+        {
+            await _host.DisposeAsync();
+        }
+
         if (_storage is not null)
         {
             await _storage.DisposeAsync();

@@ -92,12 +92,7 @@ public sealed class PartialAdoptionTests : RestoreScenario
     [InlineData(false)]
     public async Task A_later_complete_restore_leaves_a_tier_alone_unless_the_store_has_used_it(bool isUsed)
     {
-        Original.Settings["storage.min_free"] = "0";
-        foreach (var (key, value) in TieredBucket.TierSettings("local", ("root_dir", PathOf("tier"))))
-        {
-            Original.Settings[key] = value;
-        }
-
+        UseTier();
         await Original.StartAsync();
         await PutTieredAsync(Original);
         await BackUpSecretAsync();
@@ -116,10 +111,42 @@ public sealed class PartialAdoptionTests : RestoreScenario
         );
     }
 
-    private static async Task PutTieredAsync(TestDeployment store)
+    [Fact]
+    public async Task A_later_complete_restore_leaves_an_unused_tier_alone_although_the_store_has_used_another()
+    {
+        UseTier();
+        Original.Settings["storage.tiers.1.name"] = "archive";
+        Original.Settings["storage.tiers.1.classes"] = "ONEZONE_IA";
+        Original.Settings["storage.tiers.1.backend"] = "local";
+        Original.Settings["storage.tiers.1.local.root_dir"] = PathOf("archive");
+        await Original.StartAsync();
+        await PutTieredAsync(Original, "ONEZONE_IA");
+        await BackUpSecretAsync();
+        var store = await RestoreWithoutKeyAsync();
+        await store.RunSuccessfullyAsync(Adopt);
+        await store.RunSuccessfullyAsync("storage", "claim", "--tier", "cold", "--force");
+        await PutTieredAsync(store);
+        var next = await RestoreCompletelyAsync(store);
+
+        var output = await next.RunSuccessfullyAsync(Claim);
+
+        output.ShouldNotContain("Claimed tier archive");
+        output.ShouldContain("The original keeps its tiers");
+    }
+
+    private void UseTier()
+    {
+        Original.Settings["storage.min_free"] = "0";
+        foreach (var (key, value) in TieredBucket.TierSettings("local", ("root_dir", PathOf("tier"))))
+        {
+            Original.Settings[key] = value;
+        }
+    }
+
+    private static async Task PutTieredAsync(TestDeployment store, string storageClass = TieredBucket.Infrequent)
     {
         using var bucket = new TieredBucket(() => store.Server.Endpoint);
-        await bucket.PutAsync("tiered", TieredBucket.Infrequent);
+        await bucket.PutAsync("tiered", storageClass);
     }
 
     private async Task<string> BackUpSecretAsync()

@@ -72,9 +72,7 @@ internal sealed class IamPaginator(IMetadataStore metadata)
 
         try
         {
-            return StrictText.Utf8.GetString(
-                Base64Url.DecodeFromChars(marker)
-            );
+            return StrictText.Utf8.GetString(Base64Url.DecodeFromChars(marker));
         }
         catch (Exception e) when (e is FormatException or DecoderFallbackException)
         {

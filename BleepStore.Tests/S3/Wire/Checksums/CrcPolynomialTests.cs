@@ -58,11 +58,7 @@ public sealed class CrcPolynomialTests(ITestOutputHelper output)
             random.NextBytes(data);
             var split = random.Next(0, data.Length + 1);
             polynomial
-                .Combine(
-                    Crc(name, data.AsSpan(0, split)),
-                    Crc(name, data.AsSpan(split)),
-                    data.Length - split
-                )
+                .Combine(Crc(name, data.AsSpan(0, split)), Crc(name, data.AsSpan(split)), data.Length - split)
                 .ShouldBe(Crc(name, data));
         }
     }

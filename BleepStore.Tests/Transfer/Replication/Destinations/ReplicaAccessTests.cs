@@ -336,9 +336,11 @@ public sealed class ReplicaAccessTests(SitesFixture sites) : IClassFixture<Sites
         await PutAsync(link.Copy);
         await link.SendAsync("k", await link.PutAsync("k", "data"));
 
-        (await SendAsync(lister, link.Copy, ReplicaProtocol.List, new ReplicaMessage()))
-            .Listing!.Select(version => version.IsWithheld)
-            .ShouldBe([false, true]);
+        var listing = (await SendAsync(lister, link.Copy, ReplicaProtocol.List, new ReplicaMessage())).Listing!;
+
+        listing.Length.ShouldBe(2, "The listing must have the replica and the local version.");
+        listing[0].IsWithheld.ShouldBeFalse("s3:ReplicateObject must show the attributes of a replica.");
+        listing[1].IsWithheld.ShouldBeTrue("The attributes of a local version need s3:GetObjectVersion.");
     }
 
     [Fact]
