@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.Json.Nodes;
 using BleepStore.Common;
 using BleepStore.Metadata.Commands;

@@ -1,7 +1,6 @@
 using System.Net;
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Operations.Import;
 using BleepStore.S3.Requests;
@@ -21,7 +20,7 @@ public sealed class UnfinishedFormatTests : IDisposable
     [Fact]
     public async Task The_records_keep_the_unsent_and_relayed_changes_and_the_mark_of_the_restored_block()
     {
-        await using IMetadataStore metadata = _fixture.OpenSqlite();
+        await using var metadata = _fixture.OpenSqlite();
 
         var unsent = await GetCopyAsync("origin", "unsent");
         var relayed = await GetCopyAsync("middle", "relayed");
