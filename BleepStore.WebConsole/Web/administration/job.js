@@ -6,6 +6,7 @@ import { attempt } from '../lib/notices.js';
 import { badge } from '../panels/panels.js';
 
 const OFTEN = 1000,
+  RETRY_DELAY = 2000,
   SHOWN = 200;
 const looks = { running: ['Running', ''], done: ['Done', 'good'], stopped: ['Stopped', ''], failed: ['Failed', 'bad'] };
 
@@ -74,7 +75,11 @@ export function job({ title, text, action = 'Start', read, start, stop, ended = 
     try {
       run = await read();
     } catch (e) {
-      if (!isAbort(e)) state.textContent = explain(e);
+      if (isAbort(e) || signal.aborted) return;
+      state.textContent = explain(e);
+      fill(name, title, ' ', badge('Unknown', 'warn'));
+      known = undefined;
+      timer = setTimeout(draw, RETRY_DELAY);
       return;
     }
     if (signal.aborted) return;

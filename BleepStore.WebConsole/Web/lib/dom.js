@@ -94,6 +94,9 @@ export function style(path) {
     document.head.append(h('link', { rel: 'stylesheet', href: path }));
 }
 
+/** Returns the topmost modal dialog, or the body. Everything outside it ignores the mouse and the keyboard. */
+export const topLayer = () => [...document.querySelectorAll('dialog[open]')].at(-1) ?? document.body;
+
 /** Opens a dropdown menu at a button. Each item is [label, icon, action, look]. */
 export function menu(anchor, items) {
   const close = () => {
@@ -137,7 +140,7 @@ export function menu(anchor, items) {
       ),
     ),
   );
-  document.body.append(list);
+  topLayer().append(list);
   list.showPopover();
   const at = anchor.getBoundingClientRect(),
     size = list.getBoundingClientRect();

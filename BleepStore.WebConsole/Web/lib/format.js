@@ -1,8 +1,16 @@
 // Formats sizes, dates and counts for the user's locale.
-const languages = navigator.languages;
+const languages = globalThis.navigator?.languages;
 const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
-const dates = new Intl.DateTimeFormat(languages, { dateStyle: 'medium', timeStyle: 'short' });
+const dates = new Intl.DateTimeFormat(languages, {
+  year: 'numeric',
+  month: 'short',
+  day: 'numeric',
+  hour: 'numeric',
+  minute: '2-digit',
+  timeZoneName: 'short',
+});
 const moments = new Intl.DateTimeFormat(languages, { dateStyle: 'medium', timeStyle: 'long' });
+const utcDays = new Intl.DateTimeFormat(languages, { dateStyle: 'medium', timeZone: 'UTC' });
 const days = new Intl.DateTimeFormat(languages, { dateStyle: 'medium' });
 const numbers = new Intl.NumberFormat(languages);
 
@@ -15,8 +23,12 @@ export function bytes(n) {
   return `${new Intl.NumberFormat(languages, { maximumFractionDigits: unit && n < 100 ? 1 : 0 }).format(n)}\u00a0${units[unit]}`;
 }
 
+/** Formats a time with its time zone. */
 export const date = value => (value ? dates.format(new Date(value)) : '');
 export const day = value => (value ? days.format(new Date(value)) : '');
+
+/** Formats a date that S3 defines as midnight UTC, such as that of a lifecycle rule. */
+export const utcDay = value => `${utcDays.format(new Date(value))} (UTC)`;
 
 /** Formats a time with its seconds and time zone. */
 export const moment = value => moments.format(value);

@@ -45,31 +45,34 @@ export const select = (options, value, attributes = {}) =>
 /**
  * Creates a form that can be submitted successfully only once, because the next page may take time to replace it.
  * It can be submitted again if `send` throws, which shows the error and keeps the user's input, or if `send` resolves to false.
+ * While it is sending, it cannot be canceled. Afterward, it dispatches 'settled' with the error, if there is one.
  */
 export function form({ action, send, look = 'main', cancel }, ...children) {
   const message = h('p', { class: 'fault', role: 'alert' }),
-    submit = h('button', { class: `button ${look}` }, h('span', {}, action));
-  return h(
-    'form',
-    {
-      onsubmit: async e => {
-        e.preventDefault();
-        if (submit.disabled) return;
-        message.textContent = '';
-        submit.disabled = true;
-        submit.setAttribute('aria-busy', 'true');
-        try {
-          submit.disabled = (await send()) !== false;
-        } catch (error) {
-          submit.disabled = false;
-          if (!isAbort(error)) message.textContent = explain(error);
-        } finally {
-          submit.removeAttribute('aria-busy');
-        }
-      },
-    },
-    ...children,
-    message,
-    h('div', { class: 'buttons' }, cancel && button('Cancel', cancel), submit),
-  );
+    submit = h('button', { class: `button ${look}` }, h('span', {}, action)),
+    dismiss = cancel && button('Cancel', cancel);
+  const setSending = isSending => {
+    element.toggleAttribute('data-sending', isSending);
+    submit.ariaBusy = isSending ? 'true' : null;
+    if (dismiss) dismiss.disabled = isSending;
+  };
+  const onsubmit = async e => {
+    e.preventDefault();
+    if (submit.disabled) return;
+    message.textContent = '';
+    submit.disabled = true;
+    setSending(true);
+    let failure;
+    try {
+      submit.disabled = (await send()) !== false;
+    } catch (error) {
+      failure = error;
+      submit.disabled = false;
+      if (!isAbort(error)) message.textContent = explain(error);
+    }
+    setSending(false);
+    element.dispatchEvent(new CustomEvent('settled', { bubbles: true, detail: failure }));
+  };
+  const element = h('form', { onsubmit }, ...children, message, h('div', { class: 'buttons' }, dismiss, submit));
+  return element;
 }

@@ -1,6 +1,7 @@
 // A virtualized table with keyboard navigation. It loads pages on demand and renders only the visible rows.
 import { button, fill, h, icon } from './dom.js';
 import { explain, isAbort } from './errors.js';
+import { fail } from './notices.js';
 
 const ROW = 44,
   HEAD = 40,
@@ -41,6 +42,9 @@ export class Grid {
   #anchor = 0;
   #message;
   #load = 0;
+  #error;
+  #selectsRest = false;
+  #settled = [];
 
   constructor(options, signal) {
     this.#options = options;
@@ -101,8 +105,8 @@ export class Grid {
     this.#order = isUp === undefined ? undefined : { column, isUp };
     if (this.#order) header.setAttribute('aria-sort', isUp ? 'ascending' : 'descending');
     if (this.#order && !this.next) this.#arrange();
-    else if (this.#order) this.#more();
-    else this.reload();
+    else if (this.#order) this.#resume();
+    else this.restart();
   }
 
   #arrange() {
@@ -112,9 +116,13 @@ export class Grid {
       } = this.#order,
       compare = (a, b) => (a < b ? -1 : a > b ? 1 : 0) * (isUp ? 1 : -1);
     this.items.sort((a, b) => !!b.isFolder - !!a.isFolder || (a.isFolder ? 0 : compare(sort(a), sort(b))));
+    this.#removeRows();
+    this.#draw();
+  }
+
+  #removeRows() {
     for (const row of this.#shown.values()) row.remove();
     this.#shown.clear();
-    this.#draw();
   }
 
   // Loads one batch at a time and chooses each batch afresh, so that fast scrolling skips the rows that it passes.
@@ -145,42 +153,109 @@ export class Grid {
     if (needsSort && this.#order && !this.#signal.aborted) this.#arrange();
   }
 
-  /** Reloads the list. The old rows stay visible while loading, and the position and selection are preserved. */
-  async reload() {
+  /** Reloads the pages that are loaded. The old rows stay visible while loading, and the position and selection are preserved. */
+  reload() {
+    return this.#replace(this.loadedPages);
+  }
+
+  /** Loads the first page of another view, such as a search. */
+  restart() {
+    this.#selectsRest = false;
+    this.loadedPages = 0;
+    this.element.scrollTop = 0;
+    return this.#replace(0);
+  }
+
+  async #replace(wantedPages) {
     const turn = ++this.#load;
     this.isLoading = true;
     this.element.setAttribute('aria-busy', 'true');
     try {
-      const page = await this.#options.load(undefined, this.#signal);
-      if (turn !== this.#load) return;
-      const keys = new Set([...this.selected].map(idOf)),
-        at = this.#active,
+      const pages = [];
+      do {
+        pages.push(await this.#options.load(pages.at(-1)?.next, this.#signal));
+        if (turn !== this.#load) return;
+      } while (pages.at(-1).next && pages.length < wantedPages);
+      const rows = pages.flatMap(page => page.rows),
+        keys = new Set([...this.selected].map(idOf)),
         isIn = this.#space.contains(document.activeElement);
       this.items = [];
-      this.loadedPages = 0;
-      this.selected = new Set(page.rows.filter(item => keys.has(idOf(item))));
-      for (const row of this.#shown.values()) row.remove();
-      this.#shown.clear();
-      this.#active = this.#anchor = Math.max(0, Math.min(at, page.rows.length - 1));
-      this.#add(page);
+      this.loadedPages = pages.length - 1;
+      this.selected = new Set(rows.filter(item => keys.has(idOf(item))));
+      this.#removeRows();
+      this.#active = this.#anchor = Math.max(0, Math.min(this.#active, rows.length - 1));
+      this.#add({ rows, next: pages.at(-1).next });
       if (isIn) this.#activate(this.#active);
     } catch (e) {
-      if (turn === this.#load) this.#fail(e);
+      if (turn !== this.#load) return;
+      if (!wantedPages) this.#clear();
+      this.#fail(e, () => this.reload());
     }
   }
 
+  // The rows of another view must not pass for this one's.
+  #clear() {
+    this.items = [];
+    this.next = undefined;
+    this.selected = new Set();
+    this.#removeRows();
+    this.#space.style.height = '0';
+  }
+
+  /** Selects every row of the view, and loads those that are missing. */
   selectAll(isOn) {
     this.selected = new Set(isOn ? this.items : []);
+    this.#selectsRest = isOn && !!this.next;
     this.#mark();
+    if (this.#selectsRest) this.#resume();
   }
 
   select(item) {
     this.selected = new Set(item ? [item] : []);
+    this.#selectsRest = false;
     this.#mark();
   }
 
+  /** True while Select all is waiting for rows. */
+  get isSelecting() {
+    return this.#selectsRest;
+  }
+
+  /** Resolves to the selected items once Select all has loaded every row. Rejects if it cannot, so that no action takes a part for the whole. */
+  async selection() {
+    if (this.#selectsRest) this.#resume();
+    while (this.#selectsRest && !this.#error)
+      await new Promise(resolve => {
+        this.#settled.push(resolve);
+      });
+    if (this.#selectsRest) throw this.#error;
+    return [...this.selected];
+  }
+
+  // Folders stay above the files, although a later page can bring more of them.
+  #insert(rows) {
+    const folders = rows.filter(item => item.isFolder),
+      at = folders.length ? this.items.findIndex(item => !item.isFolder) : -1;
+    if (at < 0) {
+      for (const item of folders) this.items.push(item);
+    } else {
+      const hasFocus = this.#space.contains(document.activeElement);
+      this.items.splice(at, 0, ...folders);
+      if (this.#active >= at) this.#active += folders.length;
+      if (this.#anchor >= at) this.#anchor += folders.length;
+      if (this.element.scrollTop > at * ROW) this.element.scrollTop += (folders.length * ROW) / this.#speed();
+      this.#removeRows();
+      if (hasFocus) queueMicrotask(() => this.#activate(this.#active));
+    }
+    for (const item of rows) if (!item.isFolder) this.items.push(item);
+  }
+
   #add({ rows, next }) {
-    for (const item of rows) this.items.push(item);
+    this.#insert(rows);
+    if (this.#selectsRest) for (const item of rows) this.selected.add(item);
+    this.#selectsRest &&= !!next;
+    this.#error = undefined;
+    this.#message.classList.remove('below');
     this.next = next;
     this.loadedPages++;
     this.isLoading = false;
@@ -191,27 +266,28 @@ export class Grid {
     this.#space.style.height = `${Math.min(this.items.length * ROW, MOST_PIXELS - HEAD)}px`;
     this.#draw();
     this.#mark();
-    if (next && (this.#order || this.items.length * ROW < this.element.clientHeight)) this.#more();
+    if (next && (this.#order || this.#selectsRest || this.items.length * ROW < this.element.clientHeight)) this.#more();
     else if (this.#order) this.#arrange();
   }
 
-  #fail(e) {
+  #fail(e, retry) {
     this.isLoading = false;
+    this.#error = e;
     this.element.setAttribute('aria-busy', 'false');
+    this.#mark();
     if (isAbort(e)) return;
-    this.next = undefined;
     this.#message.hidden = false;
-    fill(
-      this.#message,
-      icon('alert'),
-      h('p', { role: 'alert' }, explain(e)),
-      button('Try again', () => this.reload()),
-    );
-    this.#options.changed?.(this);
+    this.#message.classList.toggle('below', this.items.length > 0);
+    fill(this.#message, icon('alert'), h('p', { role: 'alert' }, explain(e)), button('Try again', retry));
+  }
+
+  #resume() {
+    this.#error = undefined;
+    return this.#more();
   }
 
   async #more() {
-    if (this.isLoading || !this.next) return;
+    if (this.isLoading || this.#error || !this.next) return;
     this.isLoading = true;
     this.element.setAttribute('aria-busy', 'true');
     const turn = this.#load;
@@ -219,7 +295,7 @@ export class Grid {
       const page = await this.#options.load(this.next, this.#signal);
       if (turn === this.#load) this.#add(page);
     } catch (e) {
-      if (turn === this.#load) this.#fail(e);
+      if (turn === this.#load) this.#fail(e, () => this.#resume());
     }
   }
 
@@ -288,13 +364,17 @@ export class Grid {
         onclick: e => {
           if (!selects || e.target.closest('a, button, input')) return;
           if (e.ctrlKey || e.metaKey || e.shiftKey) this.#toggle(i, e.shiftKey);
-          else this.select(this.selected.size === 1 && this.selected.has(item) ? undefined : item);
+          else {
+            this.#anchor = i;
+            this.select(this.selected.size === 1 && this.selected.has(item) ? undefined : item);
+          }
         },
         oncontextmenu: e => {
           if (!actions) return;
           e.preventDefault();
           if (!this.selected.has(item)) this.select(item);
-          actions([...this.selected], e.target.closest('.row').querySelector('.tool') ?? e.target);
+          const anchor = e.target.closest('.row').querySelector('.tool') ?? e.target;
+          this.selection().then(items => actions(items, anchor), fail);
         },
       },
       cells,
@@ -312,7 +392,17 @@ export class Grid {
     this.#mark();
   }
 
+  // Shift and an arrow key select the rows from the anchor to the new row, so going back shrinks the range by one.
+  #extend(from, to) {
+    if (!this.selected.has(this.items[from])) this.#anchor = from;
+    const range = end => this.items.slice(Math.min(this.#anchor, end), Math.max(this.#anchor, end) + 1);
+    for (const item of range(from)) this.selected.delete(item);
+    for (const item of range(to)) this.selected.add(item);
+    this.#mark();
+  }
+
   #mark() {
+    for (const resolve of this.#settled.splice(0)) resolve();
     for (const [i, row] of this.#shown) {
       const isOn = this.selected.has(this.items[i]),
         box = row.querySelector('.pick input');
@@ -322,7 +412,8 @@ export class Grid {
       }
     }
     if (this.#all) {
-      this.#all.checked = this.items.length > 0 && this.selected.size === this.items.length;
+      const isComplete = !this.next || this.#selectsRest;
+      this.#all.checked = isComplete && this.items.length > 0 && this.selected.size === this.items.length;
       this.#all.indeterminate = this.selected.size > 0 && !this.#all.checked;
     }
     this.#options.changed?.(this);
@@ -361,16 +452,14 @@ export class Grid {
     if (to !== undefined) {
       const target = Math.max(0, Math.min(last, to));
       this.#activate(target);
-      if (e.shiftKey) {
-        if (!this.selected.size) this.#toggle(at);
-        this.#toggle(target, true);
-      }
+      if (e.shiftKey) this.#extend(at, target);
+      else this.#anchor = target;
     } else if (e.key === 'Enter' && isRow) this.#options.open?.(item);
     else if (e.key === ' ' && isRow && this.#options.selects !== false) this.#toggle(at, e.shiftKey);
     else if (e.key === 'a' && (e.ctrlKey || e.metaKey)) this.selectAll(true);
     else if (e.key === 'Escape' && this.selected.size) this.selectAll(false);
     else if (this.#options.keys?.[e.key] && isRow)
-      this.#options.keys[e.key](this.selected.size ? [...this.selected] : [item]);
+      (this.selected.size ? this.selection() : Promise.resolve([item])).then(this.#options.keys[e.key], fail);
     else return;
     e.preventDefault();
   }

@@ -140,6 +140,18 @@ export const isTransient = e =>
   e instanceof RequestError &&
   (e.status === 0 || e.status === 408 || e.status === 429 || (e.status >= 500 && e.status !== 501 && e.status !== 507));
 
+/** Resolves after a delay, or as soon as the signal is aborted. */
+export const pause = (milliseconds, signal) =>
+  new Promise(resolve => {
+    const end = () => {
+      clearTimeout(timer);
+      signal?.removeEventListener('abort', end);
+      resolve(undefined);
+    };
+    const timer = setTimeout(end, milliseconds);
+    signal?.addEventListener('abort', end);
+  });
+
 /** Retries transient errors with exponential backoff. Calls `waits` before each delay. */
 export async function withRetries(send, { signal, tries = 6, waits } = {}) {
   for (let count = 1; ; count++) {
@@ -148,9 +160,7 @@ export async function withRetries(send, { signal, tries = 6, waits } = {}) {
     } catch (e) {
       if (!isTransient(e) || count === tries) throw e;
       waits?.();
-      await new Promise(resolve => {
-        setTimeout(resolve, Math.min(500 * 2 ** count, 15000) * (0.75 + Math.random() / 2));
-      });
+      await pause(Math.min(500 * 2 ** count, 15000) * (0.75 + Math.random() / 2), signal);
       signal?.throwIfAborted();
     }
   }

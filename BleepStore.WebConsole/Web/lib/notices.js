@@ -1,5 +1,5 @@
 // Toast notifications, announced to screen readers. Errors and toasts with an action stay visible longer.
-import { button, h, icon, tool } from './dom.js';
+import { button, h, icon, tool, topLayer } from './dom.js';
 import { explain, isAbort } from './errors.js';
 
 const place = h('div', { class: 'notices', popover: 'manual' });
@@ -7,8 +7,22 @@ const polite = h('div', { role: 'status' }),
   urgent = h('div', { role: 'alert' });
 place.append(urgent, polite);
 
+/** Moves the notices into the topmost dialog, where they can be clicked. Call it whenever a dialog opens or closes. */
+export function raiseNotices() {
+  if (!place.querySelector('.notice')) {
+    place.remove();
+    return;
+  }
+  attach();
+}
+
+function attach() {
+  if (place.parentNode !== topLayer()) topLayer().append(place);
+  if (!place.matches(':popover-open')) place.showPopover();
+}
+
 function show(parent, look, text, action) {
-  if (!place.isConnected) document.body.append(place);
+  attach();
   const close = () => {
     clearTimeout(timer);
     note.remove();
@@ -28,10 +42,6 @@ function show(parent, look, text, action) {
   const timer = setTimeout(close, action || look === 'bad' ? 12000 : 5000);
   while (parent.childElementCount > 2) parent.firstElementChild.remove();
   parent.append(note);
-
-  // Reopen the popover to raise it above any newer dialog.
-  if (place.matches(':popover-open')) place.hidePopover();
-  place.showPopover();
 }
 
 /** Shows a success message with an optional action, such as ['Undo', undo]. */
@@ -57,9 +67,7 @@ export async function copyText(control, done) {
 export async function copyValue(value, done) {
   const focused = document.activeElement;
   const control = h('input', { class: 'unseen', readonly: true, 'aria-label': 'Text to copy', value });
-
-  // Nothing outside the topmost dialog can be selected.
-  ([...document.querySelectorAll('dialog[open]')].at(-1) ?? document.body).append(control);
+  topLayer().append(control);
   await copyText(control, done);
   control.remove();
   focused?.focus();

@@ -1,7 +1,7 @@
 // The bucket list. Users who cannot list a bucket can open it by name.
 import { button, h, icon } from '../lib/dom.js';
 import { askText } from '../lib/dialogs.js';
-import { bytes, count, day, number } from '../lib/format.js';
+import { bytes, count, date, day, number } from '../lib/format.js';
 import { Grid, detail } from '../lib/grid.js';
 import { heading } from '../lib/page.js';
 import { href } from '../lib/router.js';
@@ -38,7 +38,7 @@ const row = bucket => ({
     detail(bucket, 'bytes', bytes),
     detail(bucket, 'versioning', versioning),
     detail(bucket, 'public', access),
-    day(bucket.created),
+    h('span', { title: date(bucket.created) }, day(bucket.created)),
   ],
 });
 

@@ -82,7 +82,12 @@ export function pairs(given, [name, value]) {
   const more = button('Add row', () => add().firstElementChild.focus(), { icon: 'plus' });
   return {
     element: h('div', { class: 'stack' }, list, h('div', {}, more)),
-    read: () => [...list.children].map(l => [...l.querySelectorAll('input')].map(i => i.value)),
+    read() {
+      const rows = [...list.children].map(l => [...l.querySelectorAll('input')].map(i => i.value)),
+        [repeated] = rows.find(([k], i) => rows.findIndex(([other]) => other === k) < i) ?? [];
+      if (repeated !== undefined) throw new Error(`The name ${repeated} is used twice. Each name can have one value.`);
+      return rows;
+    },
   };
 }
 

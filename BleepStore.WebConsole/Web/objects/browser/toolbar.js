@@ -4,6 +4,7 @@ import { askFolder, copyOrMove, remove, restore } from '../actions.js';
 import { restoreArchived } from '../archived.js';
 import { button, fill, h, icon, tool } from '../../lib/dom.js';
 import { count } from '../../lib/format.js';
+import { attempt } from '../../lib/notices.js';
 
 /** Creates the toolbar. Call its `draw` whenever the grid's rows or selection change. */
 export function createToolbar(view, grid, { chooseFolder }) {
@@ -48,8 +49,7 @@ function searchBox(view, grid) {
     clearTimeout(timer);
     timer = setTimeout(() => {
       view.filter = search.value;
-      grid.element.scrollTop = 0;
-      grid.reload();
+      grid.restart();
     }, 250);
   });
   return search;
@@ -61,7 +61,7 @@ function deletedToggle(view, grid) {
     toggle.setAttribute('aria-pressed', String(view.showsDeleted));
     grid.element.classList.toggle('deleted', view.showsDeleted);
     grid.selectAll(false);
-    grid.reload();
+    grid.restart();
   };
   const toggle = button('Deleted files', onclick, { icon: 'trash', 'aria-pressed': String(view.showsDeleted) });
   return toggle;
@@ -77,7 +77,14 @@ function createFolder({ s3, bucket, prefix, changed }) {
 function selectionControls(view, grid) {
   const { s3, bucket, prefix, place, asOf, may, mayRead, mayDelete } = view;
   const action = (label, iconName, act) =>
-    button(label, () => act([...grid.selected]), { icon: iconName, title: label });
+    button(
+      label,
+      attempt(async () => {
+        const items = await grid.selection();
+        if (items.length) act(items);
+      }),
+      { icon: iconName, title: label },
+    );
   const chosen = h('strong', { 'aria-live': 'polite' });
   const unarchive = action('Restore from archive', 'history', items => restoreArchived(place, archivedOf(items)));
   const clear = tool('Clear selection', 'close', () => grid.selectAll(false));
@@ -95,7 +102,7 @@ function selectionControls(view, grid) {
     controls: () => (view.showsDeleted ? onDeleted : onFiles),
     draw() {
       unarchive.hidden = !may('RestoreObject') || archivedOf([...grid.selected]).length === 0;
-      chosen.textContent = `${count(grid.selected.size, 'item')} selected`;
+      chosen.textContent = `${count(grid.selected.size, 'item')}${grid.isSelecting ? ' and more' : ''} selected`;
     },
   };
 }
