@@ -68,13 +68,6 @@ public sealed class PrivateServerTests
     }
 
     [Fact]
-    public void Assemblies_that_were_compiled_against_the_testing_package_find_its_types()
-    {
-        foreach (var type in new[] { typeof(BleepStoreServer), typeof(BleepStoreServerOptions) })
-            Type.GetType($"{type.FullName}, BleepStore.Testing").ShouldBe(type);
-    }
-
-    [Fact]
     public void The_executable_contains_no_request_interceptor()
     {
         ServerFiles

@@ -34,19 +34,7 @@ public sealed class ReleasedFileTests(ReleaseBuild release)
         verified
             .Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .ShouldBe(files.Select(name => name + ": OK"), ignoreOrder: true);
-        string[] libraries =
-        [
-            "Aspire.Client",
-            "Aspire.Hosting",
-            "Cluster",
-            "Common",
-            "Events",
-            "Metadata",
-            "ServiceDefaults",
-            "Storage",
-            "Testing",
-            "TestServer",
-        ];
+        string[] libraries = ["Aspire.Client", "Aspire.Hosting", "TestServer"];
         files
             .Where(name => name.EndsWith(".nupkg", StringComparison.Ordinal))
             .ShouldBe(

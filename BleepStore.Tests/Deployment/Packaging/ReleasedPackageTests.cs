@@ -42,10 +42,10 @@ public sealed class ReleasedPackageTests(ReleaseBuild release)
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public Task The_testing_package_serves_a_request() =>
+    public Task The_test_server_package_serves_a_request() =>
         RunProgramAsync(
             "Microsoft.NET.Sdk",
-            ["BleepStore.Testing"],
+            ["BleepStore.TestServer"],
             """
             await using var server = await BleepStore.Testing.BleepStoreServer.StartAsync();
             var client = server.Client;

@@ -117,13 +117,6 @@ public sealed class ToolTests
                 "BleepStore.Api",
                 "BleepStore.Aspire.Client",
                 "BleepStore.Aspire.Hosting",
-                "BleepStore.Cluster",
-                "BleepStore.Common",
-                "BleepStore.Events",
-                "BleepStore.Metadata",
-                "BleepStore.ServiceDefaults",
-                "BleepStore.Storage",
-                "BleepStore.Testing",
                 "BleepStore.TestServer",
             ]);
         packable

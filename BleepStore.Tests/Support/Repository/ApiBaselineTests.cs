@@ -18,10 +18,7 @@ public sealed class ApiBaselineTests
                 RepositoryFiles
                     .Find(".cs", Path.GetDirectoryName(project)!)
                     .SelectMany(File.ReadLines)
-                    .Any(line =>
-                        line.StartsWith("public ", StringComparison.Ordinal)
-                        || line.Contains("TypeForwardedTo", StringComparison.Ordinal)
-                    )
+                    .Any(line => line.StartsWith("public ", StringComparison.Ordinal))
             )
             .Select(Path.GetFileNameWithoutExtension);
 

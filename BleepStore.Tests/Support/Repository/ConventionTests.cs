@@ -71,18 +71,6 @@ public sealed class ConventionTests
         references.Except(allowed).ShouldBeEmpty($"{project} must not reference these projects");
     }
 
-    /// <summary>Existing projects may compile against the libraries that the package brings.</summary>
-    [Fact]
-    public void The_testing_package_references_every_public_library_of_the_server()
-    {
-        string[] libraries = ["Metadata", "Storage", "Cluster", "Events", "ServiceDefaults", "TestServer"];
-        XDocument
-            .Load(RepositoryFiles.Absolute("integrations/BleepStore.Testing/BleepStore.Testing.csproj"))
-            .Descendants("ProjectReference")
-            .Select(reference => Path.GetFileNameWithoutExtension(reference.Attribute("Include")!.Value))
-            .ShouldBe(libraries.Select(name => "BleepStore." + name), ignoreOrder: true);
-    }
-
     [Fact]
     public void No_source_file_exceeds_the_line_limit() =>
         RepositoryFiles
