@@ -225,9 +225,13 @@ internal sealed class DirectoryIdentities(
         CancellationToken cancellationToken
     )
     {
+        if (user is not null && HasPolicy(user))
+        {
+            return true;
+        }
+
         var groups = metadata.EnumerateIdentitiesAsync(Account, IdentityKind.Group, after: null, cancellationToken);
-        return (user is not null && HasPolicy(user))
-            || await groups.AnyAsync(group => HasPolicy(group) && IsMember(group), cancellationToken);
+        return await groups.AnyAsync(group => HasPolicy(group) && IsMember(group), cancellationToken);
 
         bool IsMember(IdentityRecord group) =>
             group.Directory is { } link
@@ -266,11 +270,9 @@ internal sealed class DirectoryIdentities(
         var left = new List<string>();
         foreach (var group in unlisted)
         {
-            if (
-                found.Failures.IsEmpty
-                || !await IdentityPolicies.CanDenyAsync(metadata, group, cancellationToken)
-                || await WasSearchedAsync(group.Directory!, found, cancellationToken)
-            )
+            var needsProof =
+                !found.Failures.IsEmpty && await IdentityPolicies.CanDenyAsync(metadata, group, cancellationToken);
+            if (!needsProof || await WasSearchedAsync(group.Directory!, found, cancellationToken))
             {
                 left.Add(group.Name);
             }
@@ -305,10 +307,20 @@ internal sealed class DirectoryIdentities(
         DirectoryEntry entry,
         IReadOnlyList<IdentityRecord> groups,
         CancellationToken cancellationToken
-    ) =>
-        !(entry.IsExpiryHidden && user.Directory!.Suspension == Suspensions.Expired)
-        && !groups.Any(group => KeepsUnseenGrants(user, entry, group))
-        && await DirectoryDenials.FindUnseenAsync(metadata, user, entry, groups, cancellationToken) is null;
+    )
+    {
+        if (entry.IsExpiryHidden && user.Directory!.Suspension == Suspensions.Expired)
+        {
+            return false;
+        }
+
+        if (groups.Any(group => KeepsUnseenGrants(user, entry, group)))
+        {
+            return false;
+        }
+
+        return await DirectoryDenials.FindUnseenAsync(metadata, user, entry, groups, cancellationToken) is null;
+    }
 
     private IAsyncEnumerable<IdentityRecord> EnumerateAsync(IdentityKind kind, CancellationToken cancellationToken) =>
         metadata

@@ -25,11 +25,15 @@ internal sealed class DirectoryMappings(LdapDirectory directory, DirectoryIdenti
         IdentityKind kind,
         string name,
         CancellationToken cancellationToken
-    ) =>
-        directory.Settings is not null
-        && account == records.Account
-        && DistinguishedName.IsValid(name)
-        && (name.Length > MaxIamName || await identities.FindAsync(account, kind, name, cancellationToken) is null);
+    )
+    {
+        if (directory.Settings is null || account != records.Account || !DistinguishedName.IsValid(name))
+        {
+            return false;
+        }
+
+        return name.Length > MaxIamName || await identities.FindAsync(account, kind, name, cancellationToken) is null;
+    }
 
     /// <summary>Looks a DN or name up in the directory, and returns its record, which is created if necessary. Returns null if there is no entry.</summary>
     /// <exception cref="LdapException">The directory is unavailable.</exception>
@@ -56,17 +60,16 @@ internal sealed class DirectoryMappings(LdapDirectory directory, DirectoryIdenti
     {
         var all = await records.ListAsync(kind, cancellationToken);
         var found = all.FindAll(identity => DirectoryIdentities.IsCalled(identity, subject));
-        return
-            found.Count == 0
-            && directory.Settings is not null
-            && subject.Contains('=', StringComparison.Ordinal)
-            && await directory.ReadAsync(
-                reader => reader.FindAsync(kind, subject, cancellationToken),
-                cancellationToken
-            )
-                is { } entry
-            ? all.FindAll(identity => entry.Is(identity.Directory!))
-            : found;
+        if (found.Count > 0 || directory.Settings is null || !subject.Contains('=', StringComparison.Ordinal))
+        {
+            return found;
+        }
+
+        var entry = await directory.ReadAsync(
+            reader => reader.FindAsync(kind, subject, cancellationToken),
+            cancellationToken
+        );
+        return entry is null ? found : all.FindAll(identity => entry.Is(identity.Directory!));
     }
 
     /// <summary>Lists the subjects in <c>auth.ldap.mappings</c> that are not bound to an existing entry, or that name a missing policy.</summary>

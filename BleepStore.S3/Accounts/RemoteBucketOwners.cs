@@ -39,21 +39,16 @@ internal sealed class RemoteBucketOwners(IMetadataStore metadata, RemoteTargets 
                 return true;
             }
 
-            if (
-                (
-                    owner is not null
-                    && target.Admits(owner, remote.Bucket)
-                    && await metadata.FindAccountAsync(owner, cancellationToken) is not null
-                )
-                || await EnumerateUsersAsync(cancellationToken)
-                    .AnyAsync(
-                        user =>
-                            user.Remote == remote
-                            && user.Account != source.OwnerId
-                            && target.Admits(user.Account, remote.Bucket),
-                        cancellationToken
-                    )
-            )
+            var hasAdmittedOwner = owner is not null && target.Admits(owner, remote.Bucket);
+            if (hasAdmittedOwner && await metadata.FindAccountAsync(owner!, cancellationToken) is not null)
+            {
+                return false;
+            }
+
+            var isUsedByAnother = await EnumerateUsersAsync(cancellationToken)
+                .Where(user => user.Remote == remote && user.Account != source.OwnerId)
+                .AnyAsync(user => target.Admits(user.Account, remote.Bucket), cancellationToken);
+            if (isUsedByAnother)
             {
                 return false;
             }
@@ -78,11 +73,12 @@ internal sealed class RemoteBucketOwners(IMetadataStore metadata, RemoteTargets 
     /// <summary>Returns whether the rules of several accounts use a destination, which only rules from an earlier release or a changed owner can.</summary>
     public async ValueTask<bool> IsSharedAsync(string arn, CancellationToken cancellationToken)
     {
-        if (
-            ReplicaArn.Parse(arn) is not { Target: { } name } remote
-            || await targets.FindAsync(name, cancellationToken) is not { } target
-            || target.Accounts is [not "*"]
-        )
+        if (ReplicaArn.Parse(arn) is not { Target: { } name } remote)
+        {
+            return false;
+        }
+
+        if (await targets.FindAsync(name, cancellationToken) is not { Accounts: [not "*"] } target)
         {
             return false;
         }

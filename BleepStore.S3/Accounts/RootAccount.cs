@@ -37,10 +37,12 @@ internal sealed record RootAccount(string Id)
         // Earlier releases created an account for each root access key, so an old access key may have an account of its own. If such a key
         // is configured again, its account becomes the root account again. This happens only if the old account owns buckets and the
         // current root account owns none.
-        var isRestored =
-            configured is { Active: false, IsAccountRoot: true, Origin: CredentialOrigin.Configuration }
-            && !await OwnsBucketsAsync(current.AccountId)
-            && await OwnsBucketsAsync(accessKey);
+        if (configured is not { Active: false, IsAccountRoot: true, Origin: CredentialOrigin.Configuration })
+        {
+            return new RootAccount(current.AccountId);
+        }
+
+        var isRestored = !await OwnsBucketsAsync(current.AccountId) && await OwnsBucketsAsync(accessKey);
         return new RootAccount(isRestored ? accessKey : current.AccountId);
 
         async Task<bool> OwnsBucketsAsync(string accountId) =>

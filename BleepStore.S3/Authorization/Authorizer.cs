@@ -128,10 +128,12 @@ internal sealed class Authorizer(
             return denial;
         }
 
-        var isOthersObject =
-            check.Bucket is { } bucket
-            && await FindRequiredOwnerAsync(check, cancellationToken) is { } ownerId
-            && await IsOwnedByOtherAccountAsync(bucket, check.Requirement, ownerId, cancellationToken);
+        if (check.Bucket is not { } bucket || await FindRequiredOwnerAsync(check, cancellationToken) is not { } ownerId)
+        {
+            return null;
+        }
+
+        var isOthersObject = await IsOwnedByOtherAccountAsync(bucket, check.Requirement, ownerId, cancellationToken);
         return isOthersObject ? OutcomeErrors.NotOwner : null;
     }
 
@@ -340,12 +342,13 @@ internal sealed class Authorizer(
     )
     {
         var id = S3Request.IdOf(check.Caller);
-        return
-            ReplacesObject(check.Requirement)
-            && check.Bucket?.OwnerId != id
-            && !await rules.IsAllowedAsync(check with { IncludesOtherOwners = true }, cancellationToken)
-            ? id
-            : null;
+        if (!ReplacesObject(check.Requirement) || check.Bucket?.OwnerId == id)
+        {
+            return null;
+        }
+
+        var mayReplaceOthers = await rules.IsAllowedAsync(check with { IncludesOtherOwners = true }, cancellationToken);
+        return mayReplaceOthers ? null : id;
     }
 
     private async ValueTask<bool> IsOwnedByOtherAccountAsync(

@@ -113,10 +113,8 @@ internal sealed partial class IdentityPolicies(
         }
 
         // The name may belong to another identity by now.
-        if (
-            await loader.FindAsync(kind, name, cancellationToken) is not { } principal
-            || (caller.IdentityId is { } id && id != principal.Id)
-        )
+        var principal = await loader.FindAsync(kind, name, cancellationToken);
+        if (principal is null || (caller.IdentityId is { } id && id != principal.Id))
         {
             return [];
         }

@@ -21,8 +21,12 @@ internal sealed class UploadAuthorizer(IMetadataStore metadata, AccessRules rule
         if (
             check is not { Bucket: { } bucket, Requirement: { UploadId: { } uploadId, Key: { } key } }
             || AccessRules.HasNoPolicy(check.Caller, BucketAccess.ForBucket(bucket))
-            || await FindAsync(bucket, key, uploadId, cancellationToken) is not { } upload
         )
+        {
+            return check;
+        }
+
+        if (await FindAsync(bucket, key, uploadId, cancellationToken) is not { } upload)
         {
             return check;
         }

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Wire.Protocol;
@@ -27,6 +28,23 @@ internal static class ObjectVersions
         versionId == ObjectRecord.NullVersion
         || VersionIds.CouldBeGiven(versionId)
         || (IsImportable(versionId) && bucket.Configurations.ContainsKey(ImportConfiguration));
+
+    /// <summary>Returns whether a request names a version ID that is malformed and that no stored version has.</summary>
+    public static async ValueTask<bool> IsInvalidAsync(
+        IMetadataStore metadata,
+        BucketRecord bucket,
+        string key,
+        string? versionId,
+        CancellationToken cancellationToken
+    )
+    {
+        if (versionId is null || IsWellFormed(bucket, versionId))
+        {
+            return false;
+        }
+
+        return await metadata.FindVersionAsync(bucket.BucketId, key, versionId, cancellationToken) is null;
+    }
 
     /// <summary>Returns whether another server's version ID is safe to store and to send in a header.</summary>
     public static bool IsImportable(string versionId) =>

@@ -40,10 +40,8 @@ internal sealed class StoreCredentialLookup(
 
     public async ValueTask<Credential?> FindAsync(string accessKey, CancellationToken cancellationToken)
     {
-        if (
-            await metadata.FindCredentialAsync(accessKey, cancellationToken) is not { } record
-            || (record.ExpiresAt is { } expiry && expiry <= time.GetUtcNow())
-        )
+        var record = await metadata.FindCredentialAsync(accessKey, cancellationToken);
+        if (record is null || (record.ExpiresAt is { } expiry && expiry <= time.GetUtcNow()))
         {
             _credentialCache.TryRemove(accessKey, out _);
             return null;
@@ -135,17 +133,18 @@ internal sealed class StoreCredentialLookup(
             return null;
         }
 
-        if (
-            grant.Session.DirectoryUser is { } origin
-            && !(
-                await metadata.FindIdentityAsync(origin.AccountId, IdentityKind.User, origin.Name, cancellationToken)
-                    is { } person
-                && person.Id == origin.Id
-                && external.Admits(person, time)
-            )
-        )
+        if (grant.Session.DirectoryUser is { } origin)
         {
-            return null;
+            var person = await metadata.FindIdentityAsync(
+                origin.AccountId,
+                IdentityKind.User,
+                origin.Name,
+                cancellationToken
+            );
+            if (person is null || person.Id != origin.Id || !external.Admits(person, time))
+            {
+                return null;
+            }
         }
 
         if (await metadata.FindDisabledGroupAsync(grant, cancellationToken) is not null)
@@ -209,16 +208,15 @@ internal sealed class StoreCredentialLookup(
             grant.Principal,
             cancellationToken
         );
+        if (role?.Id != grant.PrincipalId || grant.Session.ExpiresAt <= time.GetUtcNow())
+        {
+            return null;
+        }
+
+        var provider = grant.Session.Identity!.ProviderName;
         if (
-            role?.Id != grant.PrincipalId
-            || grant.Session.ExpiresAt <= time.GetUtcNow()
-            || await metadata.FindIdentityAsync(
-                grant.AccountId,
-                IdentityKind.OidcProvider,
-                grant.Session.Identity!.ProviderName,
-                cancellationToken
-            )
-                is null
+            await metadata.FindIdentityAsync(grant.AccountId, IdentityKind.OidcProvider, provider, cancellationToken)
+            is null
         )
         {
             return null;

@@ -258,13 +258,14 @@ internal sealed class DirectoryReader : IAsyncDisposable
         {
             IsBaseOnly = true,
         };
-        if (
-            (await _controllers.ConnectAsync(cancellationToken)).TryGetValue(domain, out var controller)
-            && await DomainControllers.SearchAsync(controller, search, cancellationToken) is { Entries: [var full] }
-            && !Suspensions.HidesExpiry(full)
-        )
+        var controllers = await _controllers.ConnectAsync(cancellationToken);
+        if (controllers.TryGetValue(domain, out var controller))
         {
-            return user with { Suspension = Suspensions.Of(full, _time.GetUtcNow()) };
+            var result = await DomainControllers.SearchAsync(controller, search, cancellationToken);
+            if (result is { Entries: [var full] } && !Suspensions.HidesExpiry(full))
+            {
+                return user with { Suspension = Suspensions.Of(full, _time.GetUtcNow()) };
+            }
         }
 
         var problem =
@@ -276,10 +277,13 @@ internal sealed class DirectoryReader : IAsyncDisposable
     private async Task<DirectoryEntry> ToGroupAsync(LdapEntry entry, CancellationToken cancellationToken)
     {
         var group = _schema.ToGroup(entry);
-        var isHidden =
-            group.IsDomainScoped
-            && DomainControllers.IsCatalog(_session.Server)
-            && !(await _controllers.ConnectAsync(cancellationToken)).ContainsKey(DistinguishedName.DomainOf(group.Dn));
+        if (!group.IsDomainScoped || !DomainControllers.IsCatalog(_session.Server))
+        {
+            return group;
+        }
+
+        var controllers = await _controllers.ConnectAsync(cancellationToken);
+        var isHidden = !controllers.ContainsKey(DistinguishedName.DomainOf(group.Dn));
         return isHidden ? Note(group, [Memberships.DescribeHidden(group.Dn, _controllers.Remedy)]) : group;
     }
 

@@ -154,7 +154,10 @@ internal sealed class LdapConnection(Uri server, LdapSettings settings) : IAsync
             TargetHost = server.IdnHost,
             CertificateChainPolicy = policy,
             RemoteCertificateValidationCallback = (_, _, _, errors) =>
-                (problems = errors) == SslPolicyErrors.None || !settings.VerifiesCertificate,
+            {
+                problems = errors;
+                return errors == SslPolicyErrors.None || !settings.VerifiesCertificate;
+            },
         };
         var tls = new SslStream(_stream);
         _stream = tls;

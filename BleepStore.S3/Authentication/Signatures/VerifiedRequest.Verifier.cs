@@ -272,21 +272,30 @@ internal sealed partial class VerifiedRequest
         public async ValueTask<VerifiedRequest> RefreshAsync(
             VerifiedRequest request,
             CancellationToken cancellationToken
-        ) =>
-            request.Signer is { } signer
-            && await RefreshAsync(signer, cancellationToken) is var current
-            && !ReferenceEquals(current.Credential, signer.Credential)
-                ? new VerifiedRequest(
-                    request.Incoming,
-                    current,
-                    request.Payload,
-                    request.IsPresigned,
-                    request.VerifiedAt
-                )
-                {
-                    Upload = request.Upload,
-                }
-                : request;
+        )
+        {
+            if (request.Signer is not { } signer)
+            {
+                return request;
+            }
+
+            var current = await RefreshAsync(signer, cancellationToken);
+            if (ReferenceEquals(current.Credential, signer.Credential))
+            {
+                return request;
+            }
+
+            return new VerifiedRequest(
+                request.Incoming,
+                current,
+                request.Payload,
+                request.IsPresigned,
+                request.VerifiedAt
+            )
+            {
+                Upload = request.Upload,
+            };
+        }
 
         /// <summary>Returns the current state of a credential.</summary>
         /// <exception cref="S3Exception">The credential was disabled or deleted, has expired, or has another secret or owner.</exception>

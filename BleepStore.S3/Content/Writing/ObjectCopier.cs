@@ -37,12 +37,11 @@ internal sealed class ObjectCopier(ObjectReader reader, ContentWriter blobs, Con
         var slices = await reader
             .SegmentsAsync(source, offset, length, cancellationToken)
             .ToListAsync(cancellationToken);
-        if (
+        var canLink =
             keys is { Source: null, Target: null }
             && slices.Sum(slice => slice.Length) == length
-            && linker.CanLink(slices, storageClass)
-            && await TryLinkAsync(source, slices, bucket, key, algorithm, cancellationToken) is { } linked
-        )
+            && linker.CanLink(slices, storageClass);
+        if (canLink && await TryLinkAsync(source, slices, bucket, key, algorithm, cancellationToken) is { } linked)
         {
             return linked;
         }

@@ -44,12 +44,14 @@ internal sealed class VaultSession(VaultLogin login, VaultLogins logins) : IVaul
         }
 
         // An expired token and a missing permission have the same status. Without the default policy, only the token's age tells them apart.
+        if (await IsValidAsync(rejected, cancellationToken))
+        {
+            return null;
+        }
+
         var hasEnded =
-            !await IsValidAsync(rejected, cancellationToken)
-            && (
-                token.HasDefaultPolicy
-                || logins.Time.GetElapsedTime(token.IssuedAt) >= Min(token.Lease / 2, MaxBlindLoginInterval)
-            );
+            token.HasDefaultPolicy
+            || logins.Time.GetElapsedTime(token.IssuedAt) >= Min(token.Lease / 2, MaxBlindLoginInterval);
         return hasEnded ? await LogInAsync(token, cancellationToken) : null;
     }
 

@@ -175,10 +175,13 @@ internal sealed class DeleteObjects(
                 entry.Error = denial;
             }
             else if (
-                entry.VersionId is { } versionId
-                && !ObjectVersions.IsWellFormed(request.Bucket, versionId)
-                && await metadata.FindVersionAsync(request.Bucket.BucketId, entry.Key, versionId, cancellationToken)
-                    is null
+                await ObjectVersions.IsInvalidAsync(
+                    metadata,
+                    request.Bucket,
+                    entry.Key,
+                    entry.VersionId,
+                    cancellationToken
+                )
             )
             {
                 // DeleteObjects reports a malformed version ID as NoSuchVersion. The single-object DeleteObject reports InvalidArgument.

@@ -381,9 +381,11 @@ internal sealed class ImportSettingsHandler(
                 return FormatDeliverable(notification, bucket, losses);
             case ImportedSetting.Logging
                 when !merge.Request.IsDryRun
-                    && LoggingConfiguration.Document.Find(setting.Write(bucket, value)) is { TargetBucket: { } target }
-                    && (await metadata.FindBucketAsync(target, cancellationToken))?.OwnerId != bucket.OwnerId:
-                throw ImportProtocol.Invalid($"The log bucket {target} does not exist or has another owner.");
+                    && LoggingConfiguration.Document.Find(setting.Write(bucket, value)) is { TargetBucket: { } target }:
+                var logBucket = await metadata.FindBucketAsync(target, cancellationToken);
+                return logBucket?.OwnerId == bucket.OwnerId
+                    ? value
+                    : throw ImportProtocol.Invalid($"The log bucket {target} does not exist or has another owner.");
             default:
                 return value;
         }

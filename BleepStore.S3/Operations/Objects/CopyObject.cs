@@ -112,15 +112,14 @@ internal sealed class CopyObject(
 
         var replacesMetadata = Directive(request, "x-amz-metadata-directive");
         var replacesTags = Directive(request, "x-amz-tagging-directive");
-        if (
+        var changesNothing =
             from.Bucket == request.Bucket.Name
             && from.Key == request.Key
             && !replacesMetadata
             && request.Header("x-amz-storage-class") is null
             && request.Header(WebsiteRedirectLocation.Header) is null
-            && !EncryptionRules.MayChangeEncryption(request, source)
-            && await IsCurrentAsync(request, source, cancellationToken)
-        )
+            && !EncryptionRules.MayChangeEncryption(request, source);
+        if (changesNothing && await IsCurrentAsync(request, source, cancellationToken))
         {
             return S3Errors.InvalidRequest.WithMessage(
                 "This copy request is illegal because it is trying to copy an object to itself "
@@ -199,10 +198,16 @@ internal sealed class CopyObject(
         S3Request request,
         ObjectRecord source,
         CancellationToken cancellationToken
-    ) =>
-        request.Bucket.Versioning == VersioningState.Unversioned
-        || await metadata.FindObjectAsync(request.Bucket.BucketId, request.Key, cancellationToken) is { } current
-            && current.Order == source.Order;
+    )
+    {
+        if (request.Bucket.Versioning == VersioningState.Unversioned)
+        {
+            return true;
+        }
+
+        var current = await metadata.FindObjectAsync(request.Bucket.BucketId, request.Key, cancellationToken);
+        return current?.Order == source.Order;
+    }
 
     private static bool Directive(S3Request request, string header) =>
         request.Header(header) switch

@@ -38,14 +38,9 @@ internal sealed class DeleteObject(IMetadataStore metadata, ObjectDeleter delete
         var versionId = request.Query[ObjectVersions.Parameter];
 
         // Deleting a nonexistent version succeeds, but a malformed version ID is an error.
-        if (
-            versionId is not null
-            && !ObjectVersions.IsWellFormed(request.Bucket, versionId)
-            && await metadata.FindVersionAsync(request.Bucket.BucketId, request.Key, versionId, cancellationToken)
-                is null
-        )
+        if (await ObjectVersions.IsInvalidAsync(metadata, request.Bucket, request.Key, versionId, cancellationToken))
         {
-            return ObjectVersions.NoSuchVersion(request.Bucket, request.Key, versionId);
+            return ObjectVersions.NoSuchVersion(request.Bucket, request.Key, versionId!);
         }
 
         var condition = WriteConditions.ReadDelete(request);

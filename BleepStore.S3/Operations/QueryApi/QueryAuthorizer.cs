@@ -73,14 +73,18 @@ internal sealed class QueryAuthorizer(
             return rejection;
         }
 
-        if (
-            action.TagAction is { } tagging
-            && request.Members("Tags").Any()
-            && await CheckPermissionAsync(request, $"{action.Service.Name}:{tagging}", resource, cancellationToken)
-                is { } taggingError
-        )
+        if (action.TagAction is { } tagging && request.Members("Tags").Any())
         {
-            return taggingError;
+            var taggingError = await CheckPermissionAsync(
+                request,
+                $"{action.Service.Name}:{tagging}",
+                resource,
+                cancellationToken
+            );
+            if (taggingError is not null)
+            {
+                return taggingError;
+            }
         }
 
         return FindRenamedArn(request, action) is { } renamed && renamed != resource

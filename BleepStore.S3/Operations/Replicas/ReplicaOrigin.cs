@@ -59,10 +59,16 @@ internal sealed class ReplicaOrigin(
     }
 
     /// <summary>Returns whether a request came from this bucket. Reads the metadata only if the sender has the same store ID.</summary>
-    public async ValueTask<bool> IsOwnAsync(string? origin, string bucket, CancellationToken cancellationToken) =>
-        HashBucket(bucket) is var prefix
-        && origin?.StartsWith(prefix, StringComparison.Ordinal) == true
-        && origin == prefix + await HashSiteAsync(cancellationToken);
+    public async ValueTask<bool> IsOwnAsync(string? origin, string bucket, CancellationToken cancellationToken)
+    {
+        var prefix = HashBucket(bucket);
+        if (origin?.StartsWith(prefix, StringComparison.Ordinal) != true)
+        {
+            return false;
+        }
+
+        return origin == prefix + await HashSiteAsync(cancellationToken);
+    }
 
     // The value also goes to other providers, so it must not reveal paths or database names.
     private static string Hash(string text) =>

@@ -253,19 +253,23 @@ internal sealed class ReplicaReceiver(
         }
 
         var renamed = sent with { VersionId = VersionIds.Of(sent.Order, salt: 0), IsNull = false };
-        return
+        if (
             await metadata.FindVersionAsync(bucket.BucketId, sent.Key, renamed.VersionId, cancellationToken) is not null
-            || (
-                await metadata.FindVersionAsync(bucket.BucketId, sent.Key, sent.VersionId, cancellationToken)
-                    is { } stored
-                && !VersionComparison.Exact.IsCopy(
-                    sent,
-                    stored,
-                    mayBeSeeded: stored.Replication is not { IsReplica: true }
-                )
-            )
-            ? renamed
-            : sent;
+        )
+        {
+            return renamed;
+        }
+
+        if (
+            await metadata.FindVersionAsync(bucket.BucketId, sent.Key, sent.VersionId, cancellationToken)
+            is not { } stored
+        )
+        {
+            return sent;
+        }
+
+        var mayBeSeeded = stored.Replication is not { IsReplica: true };
+        return VersionComparison.Exact.IsCopy(sent, stored, mayBeSeeded) ? sent : renamed;
     }
 
     /// <summary>Validates a new version and adapts it to the bucket. The note says what was dropped.</summary>

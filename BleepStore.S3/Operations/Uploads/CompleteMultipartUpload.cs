@@ -244,8 +244,9 @@ internal sealed class CompleteMultipartUpload(
     )
     {
         var uploadId = request.Query["uploadId"] ?? "";
+        var completed = await metadata.FindCompletedUploadAsync(uploadId, cancellationToken);
         return
-            await metadata.FindCompletedUploadAsync(uploadId, cancellationToken) is { } completed
+            completed is not null
             && completed.BucketId == request.Bucket.BucketId
             && completed.Key == request.Key
             && time.GetUtcNow() - completed.CompletedAt < Commands.CompleteUpload.Memory

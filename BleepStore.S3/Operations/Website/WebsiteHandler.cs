@@ -80,9 +80,9 @@ internal sealed class WebsiteHandler(
             return FindRedirect(page) ?? page;
         }
 
+        var mayNameDirectory = !isDirectory && error.Status is 403 or 404;
         if (
-            !isDirectory
-            && error.Status is 403 or 404
+            mayNameDirectory
             && await ReadAsync(request, $"{key}/{website.IndexSuffix}", "HEAD", isRequested: false, cancellationToken)
                 is { Error: null } index
         )
@@ -232,14 +232,19 @@ internal sealed class WebsiteHandler(
         S3OperationDefinition definition,
         BucketRecord? bucket,
         CancellationToken cancellationToken
-    ) =>
-        bucket is not null
-        && await authorizer.IsAllowedAsync(
-            request,
-            definition,
-            AccessRequirement.OnKey("s3:GetObject", permission: null, request.Incoming),
-            bucket,
-            cancellationToken
-        )
-        && await metadata.FindObjectAsync(bucket.BucketId, request.Key ?? "", cancellationToken) is null;
+    )
+    {
+        if (bucket is null)
+        {
+            return false;
+        }
+
+        var getObject = AccessRequirement.OnKey("s3:GetObject", permission: null, request.Incoming);
+        if (!await authorizer.IsAllowedAsync(request, definition, getObject, bucket, cancellationToken))
+        {
+            return false;
+        }
+
+        return await metadata.FindObjectAsync(bucket.BucketId, request.Key ?? "", cancellationToken) is null;
+    }
 }

@@ -117,10 +117,12 @@ internal sealed class RequestAdmission(
         CancellationToken cancellationToken
     )
     {
-        var isTiered =
-            classes is not null
-            && exchange.Incoming is { } incoming
-            && await classes.SelectsTierAsync(incoming, records.Bucket, cancellationToken);
+        if (classes is null || exchange.Incoming is not { } incoming)
+        {
+            return await AdmitAsync(exchange, definition, records, buffers, cancellationToken);
+        }
+
+        var isTiered = await classes.SelectsTierAsync(incoming, records.Bucket, cancellationToken);
         var sizes = isTiered ? buffers with { WriteBytes = buffers.TierWriteBytes } : buffers;
         return await AdmitAsync(exchange, definition, records, sizes, cancellationToken);
     }

@@ -97,8 +97,11 @@ internal sealed class SlowBodyGuard : ReadOnlyStream
             {
                 _bytesAtProgress = bytes;
                 _slowChecks = 0;
+                return;
             }
-            else if (!_isDisposed && ++_slowChecks >= GraceChecks && _budget.IsContended(_tenant))
+
+            _slowChecks++;
+            if (!_isDisposed && _slowChecks >= GraceChecks && _budget.IsContended(_tenant))
             {
                 _isTooSlow = true;
                 _cancellation.Cancel();

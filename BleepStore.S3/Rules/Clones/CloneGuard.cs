@@ -53,10 +53,15 @@ internal sealed class CloneGuard(
     }
 
     /// <summary>Returns true if this store may start to write to a place that it has not used before.</summary>
-    public async ValueTask<bool> IsOriginalAsync(CancellationToken cancellationToken) =>
-        Mismatch is null
-        && !_isUnrecordedCopy
-        && await metadata.FindPropertyAsync(ReplicationProgress.RestoredProperty, cancellationToken) is null;
+    public async ValueTask<bool> IsOriginalAsync(CancellationToken cancellationToken)
+    {
+        if (Mismatch is not null || _isUnrecordedCopy)
+        {
+            return false;
+        }
+
+        return await metadata.FindPropertyAsync(ReplicationProgress.RestoredProperty, cancellationToken) is null;
+    }
 
     /// <summary>Returns the <see cref="ReplicationProgress.Home"/> of a new destination. In a copy, that value makes it start paused.</summary>
     public async ValueTask<string> GetNewDestinationHomeAsync(CancellationToken cancellationToken) =>

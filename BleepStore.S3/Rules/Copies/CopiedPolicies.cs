@@ -306,8 +306,13 @@ internal sealed class CopiedPolicies(IMetadataStore metadata, AccountDirectory a
 
         // The remaining principals are everyone, services, identity providers, accounts and their sessions.
         var isService = name.EndsWith(".amazonaws.com", StringComparison.Ordinal);
+        if (name == "*" || isService)
+        {
+            return true;
+        }
+
         var account = name.Split(':') is ["arn", _, _, _, var number, ..] ? number : name;
-        return name == "*" || isService || await accounts.FindIdAsync(account, cancellationToken) is not null;
+        return await accounts.FindIdAsync(account, cancellationToken) is not null;
     }
 
     /// <summary>Returns whether an ARN names a user, role or role session in an account of this store, and the unique ID that has the ARN now.</summary>

@@ -29,17 +29,20 @@ internal sealed partial class PrincipalBinding(IMetadataStore metadata, AccountD
         foreach (var entry in policy.Statements.SelectMany(statement => statement.Principals?.Entries ?? []))
         {
             // A 12-digit account ID may belong to an account outside this store, but a canonical ID must exist in this store.
-            if (
-                entry.Kind == PrincipalKind.Identity
-                || (entry.IsCanonicalId && await metadata.FindAccountAsync(entry.Name, cancellationToken) is null)
-            )
+            var isUnknownAccount =
+                entry.IsCanonicalId && await metadata.FindAccountAsync(entry.Name, cancellationToken) is null;
+            if (entry.Kind == PrincipalKind.Identity || isUnknownAccount)
             {
                 throw Invalid(entry.Name);
             }
 
+            if (entry.Kind != PrincipalKind.Arn)
+            {
+                continue;
+            }
+
             if (
-                entry.Kind == PrincipalKind.Arn
-                && IdentityArn.TryParse(entry.Name) is { } arn
+                IdentityArn.TryParse(entry.Name) is { } arn
                 && await accounts.FindIdAsync(arn.Account, cancellationToken) is { } accountId
             )
             {
@@ -47,10 +50,7 @@ internal sealed partial class PrincipalBinding(IMetadataStore metadata, AccountD
                 var identity = await FindAsync(accountId, arn, cancellationToken) ?? throw Invalid(entry.Name);
                 bound[entry.Name] = Bound(identity.Id, entry.Name);
             }
-            else if (
-                entry.Kind == PrincipalKind.Arn
-                && await FindSessionIdAsync(entry.Name, cancellationToken) is { } id
-            )
+            else if (await FindSessionIdAsync(entry.Name, cancellationToken) is { } id)
             {
                 bound[entry.Name] = Bound(id, entry.Name);
             }
@@ -171,12 +171,8 @@ internal sealed partial class PrincipalBinding(IMetadataStore metadata, AccountD
     )
     {
         var kind = arn.Type == "role" ? IdentityKind.Role : IdentityKind.User;
-        return
-            await metadata.FindIdentityAsync(accountId, kind, arn.Name, cancellationToken) is { } found
-            && found.Name == arn.Name
-            && found.Path == arn.Path
-            ? found
-            : null;
+        var found = await metadata.FindIdentityAsync(accountId, kind, arn.Name, cancellationToken);
+        return found is not null && found.Name == arn.Name && found.Path == arn.Path ? found : null;
     }
 
     private static PolicyException Invalid(string name) => new("Invalid principal in policy", $"\"AWS\" : \"{name}\"");

@@ -44,13 +44,13 @@ internal sealed class QuotaGuard(IMetadataStore metadata, BucketQuotas quotas)
     )
     {
         var remaining = await GetRemainingAsync(request.Bucket, cancellationToken);
-        if (
-            size > remaining.Bytes
-            && await metadata.ListPartsAsync(uploadId, number - 1, limit: 1, cancellationToken) is [var replaced]
-            && replaced.PartNumber == number
-        )
+        if (size > remaining.Bytes)
         {
-            remaining = remaining.Plus(objects: 0, replaced.Size);
+            var parts = await metadata.ListPartsAsync(uploadId, number - 1, limit: 1, cancellationToken);
+            if (parts is [var replaced] && replaced.PartNumber == number)
+            {
+                remaining = remaining.Plus(objects: 0, replaced.Size);
+            }
         }
 
         return OutcomeErrors.Map(remaining.Decide(objects: 0, size), request.Bucket.Name);

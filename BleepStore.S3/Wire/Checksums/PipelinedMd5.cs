@@ -60,9 +60,13 @@ internal sealed class PipelinedMd5(Md5Batcher batcher) : IDisposable
         while (!data.IsEmpty)
         {
             // Without a free chunk, this thread hashes the data, after all the data before it.
-            if (Filled == 0 && _length >= DirectBytes && (_chunk = batcher.TryRent(backlog)) is null)
+            if (Filled == 0 && _length >= DirectBytes)
             {
-                await batcher.DrainAsync(backlog);
+                _chunk = batcher.TryRent(backlog);
+                if (_chunk is null)
+                {
+                    await batcher.DrainAsync(backlog);
+                }
             }
 
             var piece = data[..Math.Min(data.Length, Md5Batcher.ChunkBytes - Filled)];

@@ -336,7 +336,12 @@ internal sealed record XmlNode
         while (text.IndexOf('<') is var start and >= 0)
         {
             text = text[start..];
-            if (text is not ['<', '/' or '!' or '?', ..] && ++elements > S3Limits.MaxXmlElements)
+            if (text is not ['<', '/' or '!' or '?', ..])
+            {
+                elements++;
+            }
+
+            if (elements > S3Limits.MaxXmlElements)
             {
                 throw new S3Exception(
                     S3Errors.MalformedXML.WithMessage($"The document has more than {S3Limits.MaxXmlElements} elements.")

@@ -172,17 +172,19 @@ internal sealed class AccessKeyActions(
         QueryRequest request,
         CredentialRecord key,
         CancellationToken cancellationToken
-    ) =>
-        !key.IsAccountRoot
-        && string.Equals(request.Caller.User, key.PrincipalId, StringComparison.OrdinalIgnoreCase)
-        && !await authorizer.IsAllowedAsync(
-            request,
-            "iam:UpdateAccessKey",
-            IdentityArn.Of(request.Caller.AccountNumber, IdentityKind.User, "/", "*"),
-            cancellationToken
-        )
-            ? KeyAuthority.Owner
-            : root.AuthorityOf(request.AccountId);
+    )
+    {
+        var isOwnKey =
+            !key.IsAccountRoot
+            && string.Equals(request.Caller.User, key.PrincipalId, StringComparison.OrdinalIgnoreCase);
+        var everyUser = IdentityArn.Of(request.Caller.AccountNumber, IdentityKind.User, "/", "*");
+        if (isOwnKey && !await authorizer.IsAllowedAsync(request, "iam:UpdateAccessKey", everyUser, cancellationToken))
+        {
+            return KeyAuthority.Owner;
+        }
+
+        return root.AuthorityOf(request.AccountId);
+    }
 
     private async ValueTask<QueryResponse> DeleteAsync(QueryRequest request, CancellationToken cancellationToken)
     {

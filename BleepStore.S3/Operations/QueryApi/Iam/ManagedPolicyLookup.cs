@@ -71,12 +71,12 @@ internal static class ManagedPolicyLookup
             return common;
         }
 
-        return
-            IdentityArn.TryParse(arn) is { Type: "policy" } parsed
-            && await metadata.FindIdentityAsync(accountId, IdentityKind.Policy, parsed.Name, cancellationToken)
-                is { } record
-            && IdentityArn.Of(record) == arn
-            ? ManagedPolicy.Of(record)
-            : null;
+        if (IdentityArn.TryParse(arn) is not { Type: "policy" } parsed)
+        {
+            return null;
+        }
+
+        var record = await metadata.FindIdentityAsync(accountId, IdentityKind.Policy, parsed.Name, cancellationToken);
+        return record is not null && IdentityArn.Of(record) == arn ? ManagedPolicy.Of(record) : null;
     }
 }

@@ -164,11 +164,8 @@ internal sealed partial class LdapActions(
 
         // A directory accepts many spellings of a name, so the entry has a counter too. No login name contains an asterisk.
         var counter = "*" + entry.Id;
-        if (
-            entry.Suspension is not null
-            || _limiter.IsBlocked(counter)
-            || !await reader.VerifyPasswordAsync(entry, password, CancellationToken.None)
-        )
+        var maySignIn = entry.Suspension is null && !_limiter.IsBlocked(counter);
+        if (!maySignIn || !await reader.VerifyPasswordAsync(entry, password, CancellationToken.None))
         {
             _limiter.CountFailure(counter);
             return null;
