@@ -148,7 +148,7 @@ public sealed class ConventionTests
         RepositoryFiles
             .Find(".cs", "BleepStore.Tests")
             .Select(path => RepositoryFiles.Relative(path).Split('/')[1])
-            .Except(["Program.cs", "EndToEnd", "Faults", "Deployment", "Support"])
+            .Except(["Program.cs", "EndToEnd", "Faults", "Deployment", "Support", "Testing"])
             .Select(folder => "BleepStore." + folder)
             .Except(RepositoryFiles.Projects.Select(Path.GetFileNameWithoutExtension))
             .ShouldBeEmpty();
