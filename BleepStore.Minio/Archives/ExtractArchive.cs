@@ -61,21 +61,14 @@ internal sealed class ExtractArchive(
         using var body = request.OpenBody(new BodyRequirements(limits.MaxObjectBytes));
 
         // A backend that names blobs after their keys never does so for a part, so this blob cannot replace an object.
-        var content = await blobs.WriteAsync(
-            request.Bucket.Name,
-            request.Key,
-            body.Content,
-            body.DeclaredLength,
-            isPart: true,
-            encryption?.Key,
-            cancellationToken
-        );
+        var stored = await blobs.StoreAsync(request.Bucket.Name, request.Key, "STANDARD", body, isPart: true, encryption?.Key, cancellationToken);
+        var content = stored.Content;
         try
         {
             var record = new ObjectRecord
             {
                 Key = request.Key,
-                Size = body.LengthBytes,
+                Size = stored.Size,
                 Segments = content.Segments,
                 Acl = request.Bucket.Acl,
             };
@@ -86,7 +79,7 @@ internal sealed class ExtractArchive(
             var skipped = await ExtractAsync(request, staged, encryption?.Key, isDryRun: false, cancellationToken);
             return S3Response
                 .Ok()
-                .With("ETag", S3Xml.Quote(encryption?.Key.ComputeETag(body.Md5) ?? Convert.ToHexStringLower(body.Md5)))
+                .With("ETag", S3Xml.Quote(stored.ETag))
                 .With(SkippedHeader, skipped == 0 ? null : skipped.ToString(CultureInfo.InvariantCulture));
         }
         finally

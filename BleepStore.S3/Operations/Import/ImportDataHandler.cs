@@ -147,38 +147,16 @@ internal sealed class ImportDataHandler(
         using var body = request.OpenBody(
             new BodyRequirements(limits.MaxObjectBytes) { Algorithm = (ChecksumAlgorithm?)version.Checksum?.Algorithm }
         );
-
-        // A cloud storage backend may store data under the object's own key, but only the current version belongs there. Multipart parts
-        // are never stored under that key, so write a noncurrent version as if it were a part.
-        var content = await blobs.WriteAsync(
-            bucket.Name,
-            version.Key,
-            version.StorageClass,
-            body.Content,
-            body.DeclaredLength,
-            isPart: !sent.IsCurrent,
-            encryption?.Key,
-            cancellationToken
-        );
+        var stored = await blobs.StoreAsync(bucket.Name, version.Key, version.StorageClass, body, isPart: !sent.IsCurrent, encryption?.Key, cancellationToken);
+        var content = stored.Content;
         var md5 = Convert.ToHexStringLower(body.Md5);
-        var checksum = new ChecksumRecord(
-            (int)body.Checksum.Algorithm,
-            (int)ChecksumType.FullObject,
-            body.Checksum.Value
-        );
-        if (FindMismatch(version, body.LengthBytes, md5, checksum) is { } mismatch)
+        if (FindMismatch(version, stored.Size, md5, stored.Checksum) is { } mismatch)
         {
             await blobs.DiscardAsync(content);
             throw mismatch;
         }
 
-        var stored = version with
-        {
-            Segments = content.Segments,
-            Encryption = encryption?.Record,
-            HasForeignETag = version.ETag != md5,
-        };
-        var command = CreateCommand(bucket, sent, stored) with { InlineBody = content.InlineBody };
+        var command = CreateCommand(bucket, sent, stored.ToCopyOf(version, encryption?.Record)) with { InlineBody = content.InlineBody };
         return (
             (await blobs.CommitAsync(metadata, command, content, cancellationToken)).Status,
             IsVerifiable(version, md5)
@@ -229,40 +207,11 @@ internal sealed class ImportDataHandler(
         var key = upload.Encryption is null
             ? null
             : await keys.TryUnwrapAsync(upload.Encryption, customerKey: null, cancellationToken);
-        var algorithm = upload.ChecksumAlgorithm == 0 ? null : (ChecksumAlgorithm?)upload.ChecksumAlgorithm;
-        using var body = request.OpenBody(
-            new BodyRequirements(limits.MaxObjectBytes) { IsPart = true, Algorithm = algorithm }
-        );
-        var content = await blobs.WriteAsync(
-            bucket.Name,
-            upload.Key,
-            upload.StorageClass,
-            body.Content,
-            body.DeclaredLength,
-            isPart: true,
-            key,
-            cancellationToken
-        );
-        var part = new PartRecord
-        {
-            UploadId = upload.UploadId,
-            PartNumber = sent.PartNumber,
-            Size = body.LengthBytes,
-            ETag = key?.ComputeETag(body.Md5) ?? Convert.ToHexStringLower(body.Md5),
-            Checksum = algorithm is null
-                ? null
-                : new ChecksumRecord((int)algorithm, (int)ChecksumType.FullObject, body.Checksum.Value),
-            Segments = content.Segments,
-            Encryption = upload.Encryption,
-        };
-        return (
-            await new StagedUpload(metadata, time, bucket, upload.Key, upload.UploadId).AddPartAsync(
-                blobs,
-                part,
-                content,
-                cancellationToken
-            )
-        ).Status;
+        using var body = request.OpenBody(StoredBody.RequirementsOfPart(upload, limits.MaxObjectBytes));
+        var stored = await blobs.StoreAsync(bucket.Name, upload.Key, upload.StorageClass, body, isPart: true, key, cancellationToken);
+        var part = stored.ToPart(upload, sent.PartNumber, upload.Encryption);
+        var staged = new StagedUpload(metadata, time, bucket, upload.Key, upload.UploadId);
+        return (await staged.AddPartAsync(blobs, part, stored.Content, cancellationToken)).Status;
     }
 
     private async ValueTask<(Commands.WriteStatus Status, bool IsVerified)> CompleteAsync(

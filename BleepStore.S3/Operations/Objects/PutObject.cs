@@ -124,25 +124,13 @@ internal sealed class PutObject(
             return rejection;
         }
 
-        var content = await blobs.WriteAsync(
-            request.Bucket.Name,
-            request.Key,
-            draft.StorageClass,
-            body.Content,
-            body.DeclaredLength,
-            isPart: false,
-            encryption?.Key,
-            cancellationToken
-        );
-        var checksum = new ChecksumRecord(
-            (int)body.Checksum.Algorithm,
-            (int)Wire.Checksums.ChecksumType.FullObject,
-            body.Checksum.Value
-        );
+        var stored = await blobs.StoreAsync(request.Bucket.Name, request.Key, draft.StorageClass, body, isPart: false, encryption?.Key, cancellationToken);
+        var content = stored.Content;
+        var checksum = stored.Checksum;
         var record = draft with
         {
-            Size = body.LengthBytes,
-            ETag = encryption?.Key.ComputeETag(body.Md5) ?? Convert.ToHexStringLower(body.Md5),
+            Size = stored.Size,
+            ETag = stored.ETag,
             Checksum = checksum,
             Segments = content.Segments,
             Encryption = encryption?.Record,

@@ -81,40 +81,18 @@ internal sealed class ReplicaReceiver(
 
         Require((await quotas.GetRemainingAsync(bucket, cancellationToken)).Decide(1, version.Size), bucket);
         var encryption = await rules.CreateKeyAsync(request, version, cancellationToken);
-
-        // A cloud storage backend may store data under the object's own key, where only the current version belongs. It never stores a part there.
         var isOlder =
             (await metadata.FindLatestVersionAsync(bucket.BucketId, version.Key, cancellationToken))?.Order
             >= version.Order;
-        var content = await blobs.WriteAsync(
-            bucket.Name,
-            version.Key,
-            version.StorageClass,
-            body.Content,
-            body.DeclaredLength,
-            isPart: isOlder,
-            encryption?.Key,
-            cancellationToken
-        );
+        var stored = await blobs.StoreAsync(bucket.Name, version.Key, version.StorageClass, body, isPart: isOlder, encryption?.Key, cancellationToken);
         if (!expected.Matches(body))
         {
-            await blobs.DiscardAsync(content);
+            await blobs.DiscardAsync(stored.Content);
             throw Mismatch();
         }
 
-        var stored = version with
-        {
-            Segments = content.Segments,
-            Encryption = encryption?.Record,
-            Checksum = new ChecksumRecord(
-                (int)body.Checksum.Algorithm,
-                (int)ChecksumType.FullObject,
-                body.Checksum.Value
-            ),
-            HasForeignETag =
-                version.ETag != (encryption?.Key.ComputeETag(body.Md5) ?? Convert.ToHexStringLower(body.Md5)),
-        };
-        return await CommitAsync(request, stored, content, parts: [], cancellationToken) with { Note = note };
+        var replica = stored.ToCopyOf(version, encryption?.Record) with { Checksum = stored.Checksum };
+        return await CommitAsync(request, replica, stored.Content, parts: [], cancellationToken) with { Note = note };
     }
 
     public async Task<ReplicaReply> AddMarkerAsync(

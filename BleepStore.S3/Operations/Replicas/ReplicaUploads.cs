@@ -111,49 +111,17 @@ internal sealed class ReplicaUploads(
         var dataKey = upload.Encryption is null
             ? null
             : await keys.TryUnwrapAsync(upload.Encryption, customerKey: null, cancellationToken);
-        var algorithm = upload.ChecksumAlgorithm == 0 ? null : (ChecksumAlgorithm?)upload.ChecksumAlgorithm;
-        using var body = request.OpenBody(
-            new BodyRequirements(limits.MaxObjectBytes) { IsPart = true, Algorithm = algorithm }
-        );
-        var content = await blobs.WriteAsync(
-            bucket.Name,
-            key,
-            upload.StorageClass,
-            body.Content,
-            body.DeclaredLength,
-            isPart: true,
-            dataKey,
-            cancellationToken
-        );
+        using var body = request.OpenBody(StoredBody.RequirementsOfPart(upload, limits.MaxObjectBytes));
+        var stored = await blobs.StoreAsync(bucket.Name, key, upload.StorageClass, body, isPart: true, dataKey, cancellationToken);
         if (!expected.Matches(body))
         {
-            await blobs.DiscardAsync(content);
+            await blobs.DiscardAsync(stored.Content);
             throw ReplicaReceiver.Mismatch();
         }
 
-        var checksum = new ChecksumRecord(
-            (int)body.Checksum.Algorithm,
-            (int)ChecksumType.FullObject,
-            body.Checksum.Value
-        );
-        var part = new PartRecord
-        {
-            UploadId = uploadId,
-            PartNumber = number,
-            Size = body.LengthBytes,
-            ETag = dataKey?.ComputeETag(body.Md5) ?? Convert.ToHexStringLower(body.Md5),
-            Checksum = algorithm is null ? null : checksum,
-            WholeChecksum =
-                algorithm is null && body.Checksum.Algorithm == ChecksumAlgorithm.Crc64Nvme ? checksum : null,
-            Segments = content.Segments,
-            Encryption = upload.Encryption,
-        };
-        var outcome = await new StagedUpload(metadata, time, bucket, key, uploadId).AddPartAsync(
-            blobs,
-            part,
-            content,
-            cancellationToken
-        );
+        var part = stored.ToPart(upload, number, upload.Encryption);
+        var staged = new StagedUpload(metadata, time, bucket, key, uploadId);
+        var outcome = await staged.AddPartAsync(blobs, part, stored.Content, cancellationToken);
         ReplicaReceiver.Require(outcome.Status, bucket);
         return part.ETag;
     }

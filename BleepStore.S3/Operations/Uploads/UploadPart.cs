@@ -60,11 +60,8 @@ internal sealed class UploadPart(
 
         var encryption = await encryptions.ForPartAsync(request, upload, cancellationToken);
         using var body = request.OpenBody(
-            new BodyRequirements(limits.MaxObjectBytes)
+            StoredBody.RequirementsOfPart(upload, limits.MaxObjectBytes) with
             {
-                IsPart = true,
-                Algorithm = upload.ChecksumAlgorithm == 0 ? null : (ChecksumAlgorithm)upload.ChecksumAlgorithm,
-                WantsCrc64Nvme = upload.ChecksumAlgorithm == 0,
                 RequiresAlgorithm = upload.ChecksumType == (int)ChecksumType.Composite,
             }
         );
@@ -76,42 +73,10 @@ internal sealed class UploadPart(
             return exceeded;
         }
 
-        var content = await blobs.WriteAsync(
-            request.Bucket.Name,
-            request.Key,
-            upload.StorageClass,
-            body.Content,
-            body.LengthBytes,
-            isPart: true,
-            encryption?.Key,
-            cancellationToken
-        );
-        var part = new PartRecord
-        {
-            UploadId = upload.UploadId,
-            PartNumber = number,
-            Size = body.LengthBytes,
-            ETag = encryption?.Key.ComputeETag(body.Md5) ?? Convert.ToHexStringLower(body.Md5),
-            Checksum =
-                upload.ChecksumAlgorithm != 0 || body.Checksum.SentByClient
-                    ? new ChecksumRecord(
-                        (int)body.Checksum.Algorithm,
-                        (int)ChecksumType.FullObject,
-                        body.Checksum.Value
-                    )
-                    : null,
-            WholeChecksum = body.Checksum.Crc64Nvme is { } whole
-                ? new ChecksumRecord((int)ChecksumAlgorithm.Crc64Nvme, (int)ChecksumType.FullObject, whole)
-                : null,
-            Segments = content.Segments,
-            Encryption = encryption?.Record,
-        };
-        var outcome = await blobs.CommitAsync(
-            metadata,
-            PartParameters.Put(request, part, content.InlineBody, time),
-            content,
-            cancellationToken
-        );
+        var stored = await blobs.StoreAsync(request.Bucket.Name, request.Key, upload.StorageClass, body, isPart: true, encryption?.Key, cancellationToken);
+        var part = stored.ToPart(upload, number, encryption?.Record);
+        var command = PartParameters.Put(request, part, stored.Content.InlineBody, time);
+        var outcome = await blobs.CommitAsync(metadata, command, stored.Content, cancellationToken);
         return OutcomeErrors.Map(outcome, request) is { } error
             ? error
             : S3Response
