@@ -151,12 +151,13 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
         current is { SourceId: null }
         && (current.VersionId is null or ObjectRecord.NullVersion || current.VersionId != job.Withdrawn);
 
-    // The original may have changed again since it sent a change, so it receives only those that a client made here.
-    private static ReplicaJob ForOriginal(ReplicaJob job) => job with { Changes = job.Changes & ~job.Relayed };
-
-    // A delivery that only adds has sent nothing to the original, even if it had no list of changes.
-    private static ReplicaJob ForRecheckOfOriginal(ReplicaJob job) =>
-        job is { IsAddOnly: true, Changes: null } ? job with { Changes = VersionAttributes.None } : ForOriginal(job);
+    // The original may have changed again since it sent a change, so it receives only those that a client made here. A delivery that only
+    // adds has none, even if it has no list of changes.
+    private static ReplicaJob ForOriginal(ReplicaJob job)
+    {
+        var changes = job.IsAddOnly ? job.Changes ?? VersionAttributes.None : job.Changes;
+        return job with { Changes = changes & ~job.Relayed };
+    }
 
     private static bool IsOriginalOf(ObjectRecord version, PlainS3Copy copy) =>
         version is { Replication.IsReplica: true, IsNull: false } && copy.VersionId == version.VersionId;
@@ -324,7 +325,7 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
                 var catchUp = hasPassedReceipt ? job.Changes | FindCatchUp(copy, version) : null;
                 var changes = isKnown ? job.Changes : catchUp;
                 hasPassedReceipt |= isKnown;
-                var update = IsOriginalOf(version, copy) ? ForRecheckOfOriginal(job) : job with { Changes = changes };
+                var update = IsOriginalOf(version, copy) ? ForOriginal(job) : job with { Changes = changes };
                 await _writer.UpdateAsync(update with { Version = version }, copy, delivery);
             }
         }
@@ -368,9 +369,7 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
         Delivery delivery
     )
     {
-        var result = job.IsAddOnly
-            ? PlainS3Writer.ResultOf(original.VersionId, note: null)
-            : await _writer.UpdateAsync(ForOriginal(job), original, delivery);
+        var result = await _writer.UpdateAsync(ForOriginal(job), original, delivery);
         return current?.VersionId != original.VersionId && await IsLatestAsync(job, delivery)
             ? result with
             {
@@ -461,9 +460,7 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
             && await _copies.FindOriginalAsync(version.Key, version.VersionId, delivery) is { } original
         )
         {
-            return job.IsAddOnly
-                ? DeliveryResult.Done
-                : await _writer.UpdateAsync(ForOriginal(job), original, delivery);
+            return await _writer.UpdateAsync(ForOriginal(job), original, delivery);
         }
 
         var result = DeliveryResult.Done;
