@@ -159,6 +159,7 @@ internal static class S3Registration
         services.AddSingleton<RemoteTargets>();
         services.AddSingleton<RemoteBucketOwners>();
         services.AddSingleton<ReplicaRules>();
+        services.AddSingleton<ReplicaAuthorizer>();
         services.AddSingleton<ReplicaReceiver>();
         services.AddSingleton<ReplicaRemover>();
         services.AddSingleton<ReplicaUploads>();

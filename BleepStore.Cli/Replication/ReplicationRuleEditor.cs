@@ -53,7 +53,7 @@ internal sealed class ReplicationRuleEditor
 
     public XElement? Find(string id) => Rules.FirstOrDefault(rule => rule.Text("ID") == id);
 
-    /// <summary>Adds a rule that takes precedence, copies all objects and deletes nothing.</summary>
+    /// <summary>Adds a rule that takes precedence, copies all objects, also those with SSE-KMS, and deletes nothing.</summary>
     public XElement Add(ReplicaArn destination, string? id)
     {
         var priority = Rules.Select(PriorityOf).DefaultIfEmpty().Max() + 1;
@@ -71,6 +71,7 @@ internal sealed class ReplicationRuleEditor
         SetStatus(rule, element: null, isEnabled: true);
         SetStatus(rule, Markers, isEnabled: false);
         SetStatus(rule, Existing, isEnabled: true);
+        SetStatus(GetOrAdd(rule, "SourceSelectionCriteria"), "SseKmsEncryptedObjects", isEnabled: true);
         _root.Add(rule);
         return rule;
     }

@@ -54,6 +54,10 @@ internal sealed class ReplicationVerifyCommands(CommandBuilder cli)
                     $", {line.SkippedReplicas} replicas skipped (see --replicas)"
                 )
                 : "";
+        var unselected =
+            line.Unselected > 0
+                ? string.Create(CultureInfo.InvariantCulture, $", {line.Unselected} left out by the rules")
+                : "";
         var incomplete = line.Error is null ? "" : $". The comparison is incomplete: {line.Error}";
         return line.Type switch
         {
@@ -62,6 +66,7 @@ internal sealed class ReplicationVerifyCommands(CommandBuilder cli)
                 $"{line.Destination}: {Plural.PlainCount(line.Compared ?? 0, "version")} compared, {line.Differences} differ, "
                     + $"{line.Queued} queued, {line.Extra} only at the destination"
             )
+                + unselected
                 + skipped
                 + incomplete,
             VerifyLine.ExtraKey => string.Create(

@@ -76,7 +76,7 @@ internal sealed record AddReplica : MetadataCommand<WriteOutcome>
         {
             Time = Time,
             Bucket = bucket,
-            Version = replica,
+            Version = ReplicationState.WithHoldOrigin(replica, Version.Replication?.Origin),
             Mode = RestoreMode.Original,
             LatestOrder = latest?.Order,
             InlineBody = InlineBody,

@@ -67,6 +67,11 @@ internal static class ReplicationSteps
         string? origin = null
     )
     {
+        if (changes.HasFlag(VersionAttributes.Hold))
+        {
+            version = ReplicationState.WithHoldOrigin(version, origin);
+        }
+
         if (ReplicationPlan.Of(bucket) is not { } plan)
         {
             return version;

@@ -36,6 +36,7 @@ internal static class ReplicationEncoding
 
         writer.Time(3, state.ArrivedAt);
         writer.OptionalText(4, state.Origin);
+        writer.OptionalText(5, state.HoldOrigin);
         writer.EndMessage(start);
     }
 
@@ -44,6 +45,7 @@ internal static class ReplicationEncoding
         var isReplica = false;
         var arrivedAt = default(DateTimeOffset);
         var origin = default(string);
+        var holdOrigin = default(string);
         ImmutableArray<ReplicaCopy>.Builder? copies = null;
         while (reader.Next(out var field))
         {
@@ -61,6 +63,9 @@ internal static class ReplicationEncoding
                 case 4:
                     origin = reader.Text();
                     break;
+                case 5:
+                    holdOrigin = reader.Text();
+                    break;
             }
         }
 
@@ -68,6 +73,7 @@ internal static class ReplicationEncoding
         {
             ArrivedAt = arrivedAt,
             Origin = origin,
+            HoldOrigin = holdOrigin,
         };
     }
 

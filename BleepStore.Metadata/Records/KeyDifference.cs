@@ -27,7 +27,7 @@ internal sealed record KeyDifference(
     private const string NeedsBackfill =
         "The key was written or changed while no enabled rule selected it. Run 'bleepstore replication backfill'.";
 
-    private const string NeedsKms =
+    public const string NeedsKms =
         "The rule skips SSE-KMS versions. Enable SseKmsEncryptedObjects in it, and run 'bleepstore replication backfill'.";
 
     private const string NeedsReplicas =

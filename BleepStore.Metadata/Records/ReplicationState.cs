@@ -73,6 +73,18 @@ internal sealed record ReplicationState(bool IsReplica, ImmutableArray<ReplicaCo
     /// </summary>
     public string? Origin { get; init; }
 
+    /// <summary>The <see cref="Origin"/> of the sender that placed a replica's legal hold. Null if a client did, or if that is unknown.</summary>
+    public string? HoldOrigin { get; init; }
+
+    /// <summary>Records who has set the legal hold of a version. Only a replica keeps that.</summary>
+    public static ObjectRecord WithHoldOrigin(ObjectRecord version, string? origin) =>
+        version.Replication is { IsReplica: true } replica
+            ? version with
+            {
+                Replication = replica with { HoldOrigin = version.Lock.LegalHold == LegalHold.On ? origin : null },
+            }
+            : version;
+
     public ReplicaCopy? Find(string destinationId) =>
         Copies.FirstOrDefault(copy => copy.DestinationId == destinationId);
 
@@ -124,7 +136,8 @@ internal sealed record ReplicationState(bool IsReplica, ImmutableArray<ReplicaCo
 
     public bool Equals(ReplicationState? other) =>
         other is not null
-        && (IsReplica, ArrivedAt, Origin) == (other.IsReplica, other.ArrivedAt, other.Origin)
+        && (IsReplica, ArrivedAt, Origin, HoldOrigin)
+            == (other.IsReplica, other.ArrivedAt, other.Origin, other.HoldOrigin)
         && Copies.SequenceEqual(other.Copies);
 
     public override int GetHashCode() => HashCode.Combine(IsReplica, Copies.Length);

@@ -61,7 +61,15 @@ internal sealed class ExtractArchive(
         using var body = request.OpenBody(new BodyRequirements(limits.MaxObjectBytes));
 
         // A backend that names blobs after their keys never does so for a part, so this blob cannot replace an object.
-        var stored = await blobs.StoreAsync(request.Bucket.Name, request.Key, "STANDARD", body, isPart: true, encryption?.Key, cancellationToken);
+        var stored = await blobs.StoreAsync(
+            request.Bucket.Name,
+            request.Key,
+            "STANDARD",
+            body,
+            isPart: true,
+            encryption?.Key,
+            cancellationToken
+        );
         var content = stored.Content;
         try
         {

@@ -41,7 +41,10 @@ internal static class InboundRoutes
                     Notification = "s3:ObjectRemoved",
                     Requirements = request =>
                         [
-                            OnKey(ReplicaProtocol.ReplicateObject, request),
+                            OnKey(ReplicaProtocol.ReplicateObject, request) with
+                            {
+                                Settings = SettingsCheck.None,
+                            },
                             OnKey(ReplicaProtocol.ReplicateDelete, request),
                         ],
                 }
@@ -52,20 +55,13 @@ internal static class InboundRoutes
                     OptionalHeaders = VersionHeaders,
                 }
             ),
-            Route(
-                Define("ReplicatePart", "PUT", "partNumber", "uploadId") with
-                {
-                    RequestBody = S3Body.Bytes,
-                    Requirements = OnUpload,
-                }
-            ),
+            Route(Define("ReplicatePart", "PUT", "partNumber", "uploadId") with { RequestBody = S3Body.Bytes }),
             Route(
                 Define("ReplicateCompletion", "POST", "uploadId") with
                 {
                     RequestBody = CompleteMultipartUpload.Definition.RequestBody,
                     Event = EventTypes.MultipartCompleted,
                     Notification = "s3:ObjectCreated:CompleteMultipartUpload",
-                    Requirements = OnUpload,
                 }
             ),
             new(HeadObject.Definition with { Header = MinioHeaders.ProxyRequest }, services => new ReplicaProbe(
@@ -75,10 +71,6 @@ internal static class InboundRoutes
 
     public static AccessRequirement OnKey(string action, IncomingRequest request) =>
         AccessRequirement.OnKey(action, permission: null, request);
-
-    // Only the start of an upload has the headers with its settings. The completion checks them again.
-    private static ImmutableArray<AccessRequirement> OnUpload(IncomingRequest request) =>
-        [OnKey(ReplicaProtocol.ReplicateObject, request) with { DefersSettings = true }];
 
     private static S3Route Route(S3OperationDefinition definition) =>
         new(definition, services => ActivatorUtilities.CreateInstance<InboundHandler>(services));
@@ -98,6 +90,9 @@ internal static class InboundRoutes
                             $"{S3Dialect.MinioReplicationHeader} must be true or absent."
                         )
                 ),
-            Requirements = request => [OnKey(ReplicaProtocol.ReplicateObject, request)],
+
+            // The headers of a part or of a changed lock lack the version's other settings.
+            Requirements = request =>
+                [OnKey(ReplicaProtocol.ReplicateObject, request) with { Settings = SettingsCheck.Deferred }],
         };
 }

@@ -24,6 +24,7 @@ internal sealed class Reauthorizer(VerifiedRequest.Verifier verifier, Authorizer
     /// Rechecks a request, and returns it with the current caller and bucket record. A handler that authorizes several object keys must
     /// use the returned request for the next keys.
     /// </summary>
+    /// <exception cref="InvalidOperationException">The handler has not completed a deferred check.</exception>
     /// <exception cref="S3Exception">The credential or a permission was revoked, or the bucket was deleted.</exception>
     public async ValueTask<S3Request> RecheckAsync(S3Request request, CancellationToken cancellationToken)
     {
@@ -65,15 +66,40 @@ internal sealed class Reauthorizer(VerifiedRequest.Verifier verifier, Authorizer
                 };
             }
 
-            if (await authorizer.FindRevocationAsync(check, cancellationToken) is { } denial)
+            await RequireAsync(check, cancellationToken);
+            if (granted.IsDeferred)
             {
-                throw new S3Exception(
-                    denial.WithCause($"A permission was revoked while the request was in progress. {denial.Cause}")
-                );
+                await RecheckCompletionAsync(granted, check, cancellationToken);
             }
         }
 
         return request.With(verified, target);
+    }
+
+    private async ValueTask RecheckCompletionAsync(
+        GrantedPermission deferred,
+        AuthorizationRequest current,
+        CancellationToken cancellationToken
+    )
+    {
+        var completion = deferred.Completion
+            ?? throw new InvalidOperationException(
+                $"{current.Definition.Name} must check its settings before it changes anything."
+            );
+        foreach (var check in completion)
+        {
+            await RequireAsync(check with { Request = current.Request, Bucket = current.Bucket }, cancellationToken);
+        }
+    }
+
+    private async ValueTask RequireAsync(AuthorizationRequest check, CancellationToken cancellationToken)
+    {
+        if (await authorizer.FindRevocationAsync(check, cancellationToken) is { } denial)
+        {
+            throw new S3Exception(
+                denial.WithCause($"A permission was revoked while the request was in progress. {denial.Cause}")
+            );
+        }
     }
 
     // The handler compared the new policy or ACL with the earlier block. A retry compares it with the current block.

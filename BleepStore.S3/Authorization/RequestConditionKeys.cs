@@ -37,7 +37,9 @@ internal sealed class RequestConditionKeys(AuthorizationRequest authorization, S
         field ??= BodyConditionValues.Read(authorization.Document, authorization.Definition);
 
     public override bool IsDeferred(string key) =>
-        authorization.Requirement.DefersSettings && ConditionKeys.Find(key) is { } known && IsDeclared(known);
+        authorization.Requirement.Settings != SettingsCheck.Immediate
+        && ConditionKeys.Find(key) is { } known
+        && IsDeclared(known);
 
     protected override bool IsDeclared(ConditionKey key) => ActionKeys.Declares(authorization.Requirement.Action, key);
 

@@ -18,6 +18,7 @@ internal sealed class RuleAuthors(
     IMetadataStore metadata,
     ICredentialLookup credentials,
     AccessRules rules,
+    S3Denials denials,
     KmsPermissions keys,
     ExternalUserSettings external,
     TimeProvider time
@@ -80,24 +81,35 @@ internal sealed class RuleAuthors(
         };
     }
 
-    /// <summary>Evaluates a permission of an author. Conditions see a secure request that has no source address and no headers.</summary>
-    public ValueTask<bool> IsAllowedAsync(
+    /// <summary>
+    /// Returns why an author does not have a permission, or null if it does. Conditions see a secure request that has no source address and
+    /// no headers.
+    /// </summary>
+    public async ValueTask<string?> FindDenialAsync(
         Caller.Account author,
         AccessRequirement requirement,
         BucketRecord bucket,
         ObjectRecord? version,
         CancellationToken cancellationToken
-    ) =>
-        rules.IsAllowedAsync(
-            new AuthorizationRequest(
-                CreateRequest(author, bucket.Name, S3Query.Empty, Stream.Null, length: 0),
-                Definition,
-                requirement,
-                bucket,
-                version
-            ),
-            cancellationToken
-        );
+    )
+    {
+        var request = CreateRequest(author, bucket.Name, S3Query.Empty, Stream.Null, length: 0);
+        var check = new AuthorizationRequest(request, Definition, requirement, bucket, version);
+        if (await rules.IsAllowedAsync(check, cancellationToken))
+        {
+            return null;
+        }
+
+        if (!await denials.CoversAsync(check, cancellationToken))
+        {
+            return $"The author of the replication rules, {author.Arn}, lacks {requirement.Action} in {bucket.Name}.";
+        }
+
+        var denial = $"A policy denies the rules' author, {author.Arn}, {requirement.Action} in {bucket.Name}.";
+        return await denials.TestsKeyAsync(check, "aws:sourceip", cancellationToken)
+            ? denial + " Replication has no aws:SourceIp, so exempt the author from a Deny outside a network."
+            : denial;
+    }
 
     /// <summary>Returns false if a policy denies an author the SSE-KMS key of a version.</summary>
     public async ValueTask<bool> MayDecryptAsync(

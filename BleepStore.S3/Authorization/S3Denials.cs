@@ -24,15 +24,20 @@ internal sealed class S3Denials(AccessRules rules, IPrincipalPolicies principals
     }
 
     /// <summary>Returns true if a Deny could depend on the tags of the object, which the caller must then load.</summary>
-    public async ValueTask<bool> TestsObjectTagsAsync(
+    public ValueTask<bool> TestsObjectTagsAsync(AuthorizationRequest check, CancellationToken cancellationToken) =>
+        TestsKeyAsync(check, "s3:existingobjecttag/", cancellationToken);
+
+    /// <summary>Returns true if a Deny has a condition on a key that starts with a lowercase prefix.</summary>
+    public async ValueTask<bool> TestsKeyAsync(
         AuthorizationRequest check,
+        string prefix,
         CancellationToken cancellationToken
     ) =>
         (await ListPoliciesAsync(check, cancellationToken))
             .SelectMany(policy => policy.Statements)
             .Where(statement => statement.Effect == PolicyEffect.Deny)
             .SelectMany(statement => statement.Conditions)
-            .Any(condition => condition.Key.StartsWith("s3:existingobjecttag/", StringComparison.Ordinal));
+            .Any(condition => condition.Key.StartsWith(prefix, StringComparison.Ordinal));
 
     private async ValueTask<IEnumerable<PolicyDocument>> ListPoliciesAsync(
         AuthorizationRequest check,

@@ -1,6 +1,7 @@
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Acl;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Rules.Policies;
 
@@ -34,45 +35,40 @@ internal sealed class UploadAuthorizer(IMetadataStore metadata, AccessRules rule
         return await WithAllowedFormAsync(check, upload, bucket, cancellationToken);
     }
 
-    /// <summary>Returns whether an action is allowed for any request that would create a version with the same settings.</summary>
-    /// <param name="isImplied">True if only an explicit deny withholds the action.</param>
-    public async ValueTask<bool> IsAllowedAsync(
-        S3Request request,
-        string action,
+    /// <summary>
+    /// Adds the settings of a version that arrives without its request. An ACL can be written as a canned ACL and as grants, so the result has
+    /// a form that a Deny matches, if one does. Otherwise, it has an allowed form, if there is one.
+    /// </summary>
+    public async ValueTask<AuthorizationRequest> WithSettingsAsync(
+        AuthorizationRequest check,
         ObjectRecord version,
-        bool isImplied,
         CancellationToken cancellationToken
     )
     {
-        var bucket = request.Bucket;
-        var requirement = new AccessRequirement(action, S3Resource.Bucket, Permission: null, bucket.Name, version.Key)
+        var bucket = check.Bucket!;
+        var upload = SettingsOf(bucket, version);
+        if (AccessRules.HasNoPolicy(check.Caller, BucketAccess.ForBucket(bucket)))
         {
-            IsImplied = isImplied,
-        };
-        var check = new AuthorizationRequest(request.Verified, request.Definition, requirement, bucket, Object: null);
-        if (!AccessRules.HasNoPolicy(check.Caller, BucketAccess.ForBucket(bucket)))
-        {
-            check = await WithAllowedFormAsync(check, SettingsOf(bucket, version), bucket, cancellationToken);
+            // A policy that is stored before the commit needs the settings too.
+            return check with { Upload = UploadConditionKeys.ListEquivalent(upload, bucket, encryption).First() };
         }
 
-        return await rules.IsAllowedAsync(check, cancellationToken);
+        return await FindDeniedAclAsync(check, upload, cancellationToken) is { } denied
+            ? check with
+            {
+                Upload = denied,
+            }
+            : await WithAllowedFormAsync(check, upload, bucket, cancellationToken);
     }
 
-    /// <summary>Checks a permission on a stored version as for a request that sets only the given tags and lock.</summary>
-    public ValueTask<bool> IsChangeAllowedAsync(
-        S3Request request,
-        AccessRequirement requirement,
-        ObjectRecord stored,
-        ObjectRecord values,
-        CancellationToken cancellationToken
-    )
+    /// <summary>Adds the values of a request that sets only a version's tags and lock.</summary>
+    public static AuthorizationRequest WithTagsAndLock(AuthorizationRequest check, ObjectRecord values)
     {
-        var upload = SettingsOf(request.Bucket, values) with { Encryption = null, WebsiteRedirect = null };
-        var check = new AuthorizationRequest(request.Verified, request.Definition, requirement, request.Bucket, stored)
+        var upload = SettingsOf(check.Bucket!, values);
+        return check with
         {
             Upload = new UploadSettings(upload, Algorithm: null, KmsKeyId: null, Acl: null, StorageClass: null),
         };
-        return rules.IsAllowedAsync(check, cancellationToken);
     }
 
     private static UploadRecord SettingsOf(BucketRecord bucket, ObjectRecord version) =>
@@ -117,6 +113,42 @@ internal sealed class UploadAuthorizer(IMetadataStore metadata, AccessRules rule
         {
             Upload = allowed ?? forms[^1],
         };
+    }
+
+    // A policy that also denies a request without an ACL asks for a particular form, which any one of the forms can then satisfy.
+    private async ValueTask<UploadSettings?> FindDeniedAclAsync(
+        AuthorizationRequest check,
+        UploadRecord upload,
+        CancellationToken cancellationToken
+    )
+    {
+        if (CannedAcl.IsPrivate(upload.Acl))
+        {
+            return null;
+        }
+
+        var onlyDenials = check.WithRequirement(check.Requirement with { IsImplied = true });
+        var forms = UploadConditionKeys.ListEquivalent(upload, check.Bucket!, encryption).ToList();
+        var withoutAcl = forms.Select(form => form with { Acl = null, Grants = null });
+        if (await FindAllowedAsync(onlyDenials, withoutAcl, cancellationToken) is not { } bare)
+        {
+            return null;
+        }
+
+        var spellings = UploadConditionKeys.ListSpellings(
+            upload.Acl,
+            await FindEmailsAsync(upload.Acl, cancellationToken)
+        );
+        var canned = forms.Select(form => bare with { Acl = form.Acl }).Distinct();
+        foreach (var form in canned.Concat(spellings.Select(spelling => bare with { Grants = spelling })))
+        {
+            if (!await rules.IsAllowedAsync(onlyDenials with { Upload = form }, cancellationToken))
+            {
+                return form;
+            }
+        }
+
+        return null;
     }
 
     private async ValueTask<UploadSettings?> FindAllowedAsync(

@@ -48,4 +48,10 @@ internal readonly record struct AuthorizationRequest(
 }
 
 /// <summary>A linked list of the permissions that a request was granted. They are checked again before the request changes anything.</summary>
-internal sealed record GrantedPermission(AuthorizationRequest Check, GrantedPermission? Previous);
+internal sealed record GrantedPermission(AuthorizationRequest Check, GrantedPermission? Previous)
+{
+    /// <summary>The checks that completed a <see cref="SettingsCheck.Deferred"/> permission. Every copy of the request shares them.</summary>
+    public IReadOnlyList<AuthorizationRequest>? Completion { get; set; }
+
+    public bool IsDeferred => Check.Requirement.Settings == SettingsCheck.Deferred;
+}

@@ -238,11 +238,7 @@ internal sealed record AccessRequirement(
     /// <summary>True if another permission of the request includes this one, so that only an explicit deny withholds it.</summary>
     public bool IsImplied { get; init; }
 
-    /// <summary>
-    /// True if the handler checks the permission again with a version's settings, before it stores or changes that version. Until then, a
-    /// Deny that tests one of the action's own condition keys does not apply.
-    /// </summary>
-    public bool DefersSettings { get; init; }
+    public SettingsCheck Settings { get; init; }
 
     /// <summary>A narrower action that is also sufficient, unless <see cref="Action"/> is explicitly denied.</summary>
     public string? AlternativeAction { get; init; }

@@ -109,6 +109,18 @@ internal sealed class S3Request(
 
     public void AddGranted(in AuthorizationRequest check) => Granted = new GrantedPermission(check, Granted);
 
+    /// <summary>Records the allowed checks that complete the request's <see cref="SettingsCheck.Deferred"/> permission.</summary>
+    public void CompleteDeferred(IReadOnlyList<AuthorizationRequest> checks)
+    {
+        for (var granted = Granted; granted is not null; granted = granted.Previous)
+        {
+            if (granted.IsDeferred)
+            {
+                granted.Completion = checks;
+            }
+        }
+    }
+
     /// <summary>Returns this request with a newer caller and bucket record. A null bucket keeps the present record.</summary>
     public S3Request With(VerifiedRequest current, BucketRecord? bucket) =>
         current == Verified && (bucket is null || ReferenceEquals(bucket, authorization.Bucket))

@@ -271,6 +271,57 @@ public sealed class InboundReplicationTests
         completed.ShouldBe((200, null));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_change_of_an_encrypted_replica_arrives_and_lifts_only_the_hold_of_its_source(bool isOwnHold)
+    {
+        await using var server = await StartAsync();
+        var policy = $$"""
+            {"Statement":{"Effect":"Deny","Principal":"*","Action":"s3:ReplicateObject","Resource":"arn:aws:s3:::{{Bucket}}/*",
+            "Condition":{"Null":{"s3:x-amz-server-side-encryption":"true"} } } }
+            """;
+        await server.Client.PutBucketPolicyAsync(Bucket, policy, Token);
+        var root = new QueryClient(server);
+        var target = $"/{Bucket}/k?versionId={Id}";
+        (string, string)[] put = [Replication, ("x-minio-source-mtime", Time), ("x-minio-source-etag", "tag")];
+        (await root.S3Async("PUT", target, "1", put)).Code.ShouldBe("AccessDenied");
+        (await root.S3Async("GET", $"/{Bucket}/k?versionId=None")).Code.ShouldBe("InvalidArgument");
+        (await root.S3Async("PUT", target, "1", [.. put, ("x-amz-server-side-encryption", "AES256")])).Status.ShouldBe(
+            200
+        );
+        await SendHoldAsync("ON");
+        if (isOwnHold)
+        {
+            var hold = new ObjectLockLegalHold { Status = ObjectLockLegalHoldStatus.On };
+            await server.Client.PutObjectLegalHoldAsync(
+                new()
+                {
+                    BucketName = Bucket,
+                    Key = "k",
+                    LegalHold = hold,
+                },
+                Token
+            );
+        }
+
+        await SendHoldAsync("OFF");
+
+        var stored = await server.Client.GetObjectMetadataAsync(Bucket, "k", Token);
+        stored.ObjectLockLegalHoldStatus.Value.ShouldBe(isOwnHold ? "ON" : "OFF");
+
+        async Task SendHoldAsync(string status)
+        {
+            (string, string)[] copy =
+            [
+                Replication,
+                ("x-amz-copy-source", target),
+                ("x-amz-object-lock-legal-hold", status),
+            ];
+            (await root.S3Async("PUT", target, "", copy)).ShouldBe((200, null));
+        }
+    }
+
     private static async Task<IEnumerable<object>> CompareAsync(AmazonS3Client source, AmazonS3Client target)
     {
         var arrived = await ListAsync(target);

@@ -23,8 +23,11 @@ internal sealed record S3Call(
     /// <summary>A buffered request body. Its hash is included in the request signature.</summary>
     public byte[]? Document { get; init; }
 
-    /// <summary>A streamed request body. It is sent as <c>UNSIGNED-PAYLOAD</c>.</summary>
+    /// <summary>A streamed request body.</summary>
     public HttpContent? Content { get; init; }
+
+    /// <summary>The hexadecimal SHA-256 of <see cref="Content"/>, or null to send it as <c>UNSIGNED-PAYLOAD</c>.</summary>
+    public string? ContentSha256 { get; init; }
 
     /// <summary>A URL path that replaces <c>/bucket/key</c>. Used for non-S3 APIs, such as the MinIO admin API.</summary>
     public string? Path { get; init; }

@@ -203,7 +203,7 @@ internal sealed class S3Endpoint(
                 .Select(parameter => $"{parameter.Name}={PercentEncoding.Encode(parameter.Value!, keepSlash: false)}")
         );
         var payload =
-            call.Content is not null ? UnsignedPayload
+            call.Content is not null ? call.ContentSha256 ?? UnsignedPayload
             : call.Document is null ? EmptyPayload
             : Convert.ToHexStringLower(SHA256.HashData(call.Document));
         var request = new HttpRequestMessage(

@@ -49,6 +49,9 @@ internal sealed record VerifyLine(string Type, string Destination)
     /// <summary>The number of versions that were not compared because they are replicas.</summary>
     public long? SkippedReplicas { get; init; }
 
+    /// <summary>The number of other versions that no rule selects, such as delete markers.</summary>
+    public long? Unselected { get; init; }
+
     /// <summary>The number of differences for which a version was queued again.</summary>
     public long? Queued { get; init; }
 
@@ -212,7 +215,12 @@ internal sealed class ReplicationVerifier(
             Selects,
             options.ReadsData,
             options.SettledAt ?? time.GetUtcNow()
-        );
+        )
+        {
+            SkipsKms = version =>
+                version is { Encryption.Mode: EncryptionMode.SseKms, Replication: not { IsReplica: true } }
+                && destination.Match(version) is { ReplicatesKms: false },
+        };
 
         // A version stays covered if a later change of its tags or of the rules no longer matches it.
         bool Selects(ObjectRecord version) =>
@@ -276,6 +284,7 @@ internal sealed class ReplicationVerifier(
                 Differences = 0,
                 Extra = 0,
                 SkippedReplicas = 0,
+                Unselected = 0,
                 Queued = 0,
             };
 
@@ -320,6 +329,7 @@ internal sealed class ReplicationVerifier(
                             Compared = Totals.Compared + counts.Compared,
                             Extra = Totals.Extra + counts.Extra,
                             SkippedReplicas = Totals.SkippedReplicas + counts.SkippedReplicas,
+                            Unselected = Totals.Unselected + counts.Unselected,
                         };
                     }
                 );

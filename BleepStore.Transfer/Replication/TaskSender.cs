@@ -421,9 +421,9 @@ internal sealed partial class TaskSender(
             return null;
         }
 
-        if (!await context.Authors.MayReadAsync(author, route.Source, version, cancellationToken))
+        if (await context.Authors.FindReadDenialAsync(author, route.Source, version, cancellationToken) is { } denial)
         {
-            return $"The author of the replication rules, {author.Arn}, lacks {ReplicationSourceAccess.Action} on the version.";
+            return denial;
         }
 
         return await context.Authors.MayDecryptAsync(author, route.Source, version, cancellationToken)

@@ -168,10 +168,13 @@ internal sealed class PutBucketReplication(
         var author = await authors.FindAsync(plan.Author, cancellationToken);
         foreach (var rule in plan.Destinations.SelectMany(destination => destination.Rules))
         {
-            if (author is null || !await authors.MayReadAsync(author, bucket, rule, cancellationToken))
+            var denial = author is null
+                ? "You were deleted or disabled."
+                : await authors.FindReadDenialAsync(author, bucket, rule, cancellationToken);
+            if (denial is not null)
             {
                 return S3Errors.AccessDenied.WithMessage(
-                    $"Replication uses your permissions, so you need {ReplicationSourceAccess.Action} on the objects of rule {LogText.Escape(rule.Id)}."
+                    $"Replication uses your permissions to read the objects of rule {LogText.Escape(rule.Id)}. {denial}"
                 );
             }
         }

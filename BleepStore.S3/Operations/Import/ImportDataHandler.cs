@@ -147,7 +147,15 @@ internal sealed class ImportDataHandler(
         using var body = request.OpenBody(
             new BodyRequirements(limits.MaxObjectBytes) { Algorithm = (ChecksumAlgorithm?)version.Checksum?.Algorithm }
         );
-        var stored = await blobs.StoreAsync(bucket.Name, version.Key, version.StorageClass, body, isPart: !sent.IsCurrent, encryption?.Key, cancellationToken);
+        var stored = await blobs.StoreAsync(
+            bucket.Name,
+            version.Key,
+            version.StorageClass,
+            body,
+            isPart: !sent.IsCurrent,
+            encryption?.Key,
+            cancellationToken
+        );
         var content = stored.Content;
         var md5 = Convert.ToHexStringLower(body.Md5);
         if (FindMismatch(version, stored.Size, md5, stored.Checksum) is { } mismatch)
@@ -156,7 +164,10 @@ internal sealed class ImportDataHandler(
             throw mismatch;
         }
 
-        var command = CreateCommand(bucket, sent, stored.ToCopyOf(version, encryption?.Record)) with { InlineBody = content.InlineBody };
+        var command = CreateCommand(bucket, sent, stored.ToCopyOf(version, encryption?.Record)) with
+        {
+            InlineBody = content.InlineBody,
+        };
         return (
             (await blobs.CommitAsync(metadata, command, content, cancellationToken)).Status,
             IsVerifiable(version, md5)
@@ -208,7 +219,15 @@ internal sealed class ImportDataHandler(
             ? null
             : await keys.TryUnwrapAsync(upload.Encryption, customerKey: null, cancellationToken);
         using var body = request.OpenBody(StoredBody.RequirementsOfPart(upload, limits.MaxObjectBytes));
-        var stored = await blobs.StoreAsync(bucket.Name, upload.Key, upload.StorageClass, body, isPart: true, key, cancellationToken);
+        var stored = await blobs.StoreAsync(
+            bucket.Name,
+            upload.Key,
+            upload.StorageClass,
+            body,
+            isPart: true,
+            key,
+            cancellationToken
+        );
         var part = stored.ToPart(upload, sent.PartNumber, upload.Encryption);
         var staged = new StagedUpload(metadata, time, bucket, upload.Key, upload.UploadId);
         return (await staged.AddPartAsync(blobs, part, stored.Content, cancellationToken)).Status;

@@ -25,6 +25,9 @@ internal sealed record ImportMark(
 {
     private const int DigestBytes = 6;
 
+    /// <summary>True if the version had a legal hold at its source.</summary>
+    public bool HasHold => Hold == FormatHold(LegalHold.On);
+
     /// <summary>Parses a stored mark. Returns null for a version that was not imported.</summary>
     public static ImportMark? Parse(string? text) =>
         text?.Split('.') is [var bucket, var server, var content, var tags, var retention, var hold, var acl]
@@ -86,16 +89,21 @@ internal sealed record ImportMark(
                             $"{(int)version.Lock.Mode} {version.Lock.RetainUntil.UtcTicks}"
                         )
                     ),
-            Hold = version.Lock.LegalHold switch
-            {
-                LegalHold.On => "on",
-                LegalHold.Off => "off",
-                _ => "",
-            },
+            Hold = FormatHold(version.Lock.LegalHold),
             Acl = ImportedAcl.Format(version.Acl, ownerId) is { } acl ? Digest(acl) : "",
         };
 
+    public ImportMark WithHold(LegalHold hold) => this with { Hold = FormatHold(hold) };
+
     public override string ToString() => string.Join('.', Bucket, Server, Content, Tags, Retention, Hold, Acl);
+
+    private static string FormatHold(LegalHold hold) =>
+        hold switch
+        {
+            LegalHold.On => "on",
+            LegalHold.Off => "off",
+            _ => "",
+        };
 
     private static IEnumerable<string> Flatten(IEnumerable<KeyValuePair<string, string>> pairs) =>
         pairs.OrderBy(pair => pair.Key, StringComparer.Ordinal).SelectMany(pair => new[] { pair.Key, pair.Value });

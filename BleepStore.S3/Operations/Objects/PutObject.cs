@@ -124,7 +124,15 @@ internal sealed class PutObject(
             return rejection;
         }
 
-        var stored = await blobs.StoreAsync(request.Bucket.Name, request.Key, draft.StorageClass, body, isPart: false, encryption?.Key, cancellationToken);
+        var stored = await blobs.StoreAsync(
+            request.Bucket.Name,
+            request.Key,
+            draft.StorageClass,
+            body,
+            isPart: false,
+            encryption?.Key,
+            cancellationToken
+        );
         var content = stored.Content;
         var checksum = stored.Checksum;
         var record = draft with

@@ -8,6 +8,7 @@ using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Operations.Buckets;
 using BleepStore.S3.Operations.Import;
 using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Operations.Replicas;
@@ -18,7 +19,7 @@ internal sealed class ReplicaHandler(
     ReplicaReceiver receiver,
     ReplicaRemover remover,
     ReplicaUploads uploads,
-    ReplicaRules rules,
+    ReplicaAuthorizer authorizer,
     ObjectReader reader,
     ReaderRegistry readers,
     ListingLimiter listings,
@@ -51,7 +52,16 @@ internal sealed class ReplicaHandler(
             );
         }
 
-        var (message, data) = await ReplicaProtocol.ReadAsync(request, cancellationToken);
+        // A signed payload covers the message and the data together, so it is verified outside the data's own digests.
+        using var signed =
+            request.Verified.Payload is PayloadMode.Unsigned
+                ? null
+                : request.OpenBody(new BodyRequirements(long.MaxValue));
+        var (message, data) = await ReplicaProtocol.ReadAsync(
+            request,
+            signed?.Content ?? request.Incoming.Body,
+            cancellationToken
+        );
         return ImportProtocol.Respond(
             await ReceiveAsync(data, message, cancellationToken),
             ReplicaJson.Default.ReplicaReply
@@ -81,6 +91,7 @@ internal sealed class ReplicaHandler(
                 return new ReplicaReply
                 {
                     HasObjectLock = request.Bucket.ObjectLockEnabled,
+                    TestsPayloadHash = await authorizer.TestsPayloadHashAsync(request, cancellationToken),
                     Origin = origin.PrefixOf(request.Bucket.Name),
                 };
             case ReplicaProtocol.Remove:
@@ -176,7 +187,7 @@ internal sealed class ReplicaHandler(
         foreach (var (version, _) in page.Versions)
         {
             listing.Add(
-                version.IsDeleteMarker || await rules.MayDescribeAsync(request, version, cancellationToken)
+                version.IsDeleteMarker || await authorizer.MayDescribeAsync(request, version, cancellationToken)
                     ? ReplicaVersion.Of(request.Bucket, version, request.Incoming.Dialect.IgnoresPublicAcls) with
                     {
                         IsForeign = IsForeign(version),
@@ -210,7 +221,7 @@ internal sealed class ReplicaHandler(
         }
 
         // The hashes of short ranges reveal the data.
-        await rules.RequireReadableAsync(request, version, cancellationToken);
+        await authorizer.RequireReadableAsync(request, version, cancellationToken);
         pin.KeepOnly(HeldContent.Of(version));
         var dataKey = await reader.FindServerManagedKeyAsync(version.Encryption, cancellationToken);
         if (

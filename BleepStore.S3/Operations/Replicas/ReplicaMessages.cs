@@ -70,6 +70,9 @@ internal sealed record ReplicaReply
 
     public bool HasObjectLock { get; init; }
 
+    /// <summary>True if a Deny could depend on whether a request signs its payload, so that the sender must sign object data too.</summary>
+    public bool TestsPayloadHash { get; init; }
+
     /// <summary>True if <see cref="ReplicaProtocol.OriginParameter"/> identifies the bucket that responds.</summary>
     public bool IsSource { get; init; }
 

@@ -49,6 +49,7 @@ internal static class ReplicaProtocol
 
     public const string ReplicateObject = "s3:ReplicateObject";
     public const string ReplicateDelete = "s3:ReplicateDelete";
+    public const string ReplicateTags = "s3:ReplicateTags";
 
     private const int MaxMessageBytes = 64 << 10;
 
@@ -91,7 +92,7 @@ internal static class ReplicaProtocol
                 ),
             Requirements = request =>
                 [
-                    OnKey(ReplicateObject, request),
+                    RequireReplication(List, request),
                     AccessRequirement.OnBucket("s3:ListBucketVersions", permission: null, request) with
                     {
                         ListedKey = request.Query[KeyParameter] ?? "",
@@ -133,6 +134,7 @@ internal static class ReplicaProtocol
     /// <exception cref="S3Exception">The message is malformed, or has an unsupported version.</exception>
     public static async ValueTask<(ReplicaMessage Message, S3Request Data)> ReadAsync(
         S3Request request,
+        Stream body,
         CancellationToken cancellationToken
     )
     {
@@ -150,7 +152,7 @@ internal static class ReplicaProtocol
 
         var bytes = new byte[length];
         if (
-            await incoming.Body.ReadAtLeastAsync(bytes, length, throwOnEndOfStream: false, cancellationToken) < length
+            await body.ReadAtLeastAsync(bytes, length, throwOnEndOfStream: false, cancellationToken) < length
             || FormatHeader(bytes) != header
         )
         {
@@ -162,7 +164,7 @@ internal static class ReplicaProtocol
             return (
                 JsonSerializer.Deserialize(bytes, ReplicaJson.Default.ReplicaMessage) ?? throw new JsonException(),
                 request.With(
-                    request.Verified.WithContent(incoming.Body, incoming.ContentLength.GetValueOrDefault() - length),
+                    request.Verified.WithContent(body, incoming.ContentLength.GetValueOrDefault() - length),
                     bucket: null
                 )
             );
@@ -176,12 +178,12 @@ internal static class ReplicaProtocol
     private static AccessRequirement OnKey(string action, IncomingRequest request) =>
         new(action, S3Resource.Bucket, Permission: null, request.Bucket, request.Query[KeyParameter] ?? "");
 
-    // The steps that need further permissions delete or read. They have no settings to wait for.
-    private static ImmutableArray<AccessRequirement> ListRequirements(string[] permissions, IncomingRequest request)
-    {
-        var replicate = OnKey(ReplicateObject, request) with { DefersSettings = permissions.Length == 0 };
-        return [replicate, .. permissions.Select(permission => OnKey(permission, request))];
-    }
+    // A step defers its settings, and so cannot commit before it has checked them, unless it is known to store none.
+    private static AccessRequirement RequireReplication(string action, IncomingRequest request) =>
+        OnKey(ReplicateObject, request) with
+        {
+            Settings = action is Remove or AbortUpload ? SettingsCheck.None : SettingsCheck.Deferred,
+        };
 
     private static S3OperationDefinition Define(string action, params string[] permissions) =>
         new("Replicate", "POST", S3Resource.Bucket)
@@ -193,6 +195,7 @@ internal static class ReplicaProtocol
             // These requests concern objects, so they belong in the access log and not in the audit log.
             Notification = "",
             Validate = RequireSignedHeaders,
-            Requirements = request => ListRequirements(permissions, request),
+            Requirements = request =>
+                [RequireReplication(action, request), .. permissions.Select(permission => OnKey(permission, request))],
         };
 }

@@ -35,6 +35,7 @@ internal readonly record struct ExpectedData(string? Md5, ChecksumRecord? Checks
 internal sealed class ReplicaReceiver(
     IMetadataStore metadata,
     ReplicaRules rules,
+    ReplicaAuthorizer authorizer,
     ContentWriter blobs,
     QuotaGuard quotas,
     UploadLimits limits,
@@ -84,7 +85,15 @@ internal sealed class ReplicaReceiver(
         var isOlder =
             (await metadata.FindLatestVersionAsync(bucket.BucketId, version.Key, cancellationToken))?.Order
             >= version.Order;
-        var stored = await blobs.StoreAsync(bucket.Name, version.Key, version.StorageClass, body, isPart: isOlder, encryption?.Key, cancellationToken);
+        var stored = await blobs.StoreAsync(
+            bucket.Name,
+            version.Key,
+            version.StorageClass,
+            body,
+            isPart: isOlder,
+            encryption?.Key,
+            cancellationToken
+        );
         if (!expected.Matches(body))
         {
             await blobs.DiscardAsync(stored.Content);
@@ -134,28 +143,34 @@ internal sealed class ReplicaReceiver(
             return new ReplicaReply { IsMissing = true };
         }
 
+        var origin = (keepsAcl ? null : sent.Replication?.Origin) ?? ReplicationState.ForeignOrigin;
         var hasDefault = bucket.DefaultRetention is not null;
         var listed = changes ?? AttributeChanges.OfWholeState(stored.Lock, version.Lock, hasDefault);
-        if (listed.HasFlag(VersionAttributes.Tags) && version.Tags.IsEmpty && !stored.Tags.IsEmpty)
+        if (
+            changes is null
+            && listed.HasFlag(VersionAttributes.Hold)
+            && ReplicaUpdate.WouldLiftOtherHold(stored, version, origin)
+        )
         {
-            await rules.RequireTagsAsync(request, version, cancellationToken);
+            listed &= ~VersionAttributes.Hold;
+            note = ReplicaUpdate.KeepsHold;
         }
 
         var now = await GetEarliestTimeAsync(cancellationToken);
-        var bypasses = await rules.MayBypassAsync(request, stored, version, cancellationToken);
+        var bypasses = await authorizer.MayBypassAsync(request, stored, version, cancellationToken);
         var applied = keepsAcl ? listed & ~VersionAttributes.Acl : listed;
         var (changed, lockNote) = ReplicaUpdate.Apply(stored, version, applied, now, bypasses);
         if (AttributeChanges.Between(stored, changed) != VersionAttributes.None)
         {
-            await rules.RequireChangeableAsync(request, stored, changed, cancellationToken);
+            await authorizer.RequireChangeableAsync(request, stored, changed, cancellationToken);
             var command = new Commands.ChangeImportedVersion
             {
                 Time = now,
                 Bucket = bucket.Name,
                 BucketId = bucket.BucketId,
                 Expected = stored,
-                Changed = changed,
-                Origin = (keepsAcl ? null : sent.Replication?.Origin) ?? ReplicationState.ForeignOrigin,
+                Changed = keepsAcl ? ReplicaUpdate.WithImportedHold(stored, changed) : changed,
+                Origin = origin,
             };
             Require((await metadata.ExecuteAsync(command, cancellationToken)).Status, bucket);
         }
@@ -201,7 +216,7 @@ internal sealed class ReplicaReceiver(
         {
             Time = time.GetUtcNow(),
             Supersedes = [.. message.Supersedes ?? []],
-            RemovesMarkersUntil = await rules.AuthorizePromotionAsync(request, stored, cancellationToken)
+            RemovesMarkersUntil = await authorizer.AuthorizePromotionAsync(request, stored, cancellationToken)
                 ? message.LatestAt
                 : null,
         };
@@ -250,7 +265,7 @@ internal sealed class ReplicaReceiver(
         return VersionComparison.Exact.IsCopy(sent, stored, mayBeSeeded) ? sent : renamed;
     }
 
-    /// <summary>Validates a new version and adapts it to the bucket. The note says what was dropped.</summary>
+    /// <summary>Validates a new version, adapts it to the bucket and authorizes it. The note says what was dropped.</summary>
     public async ValueTask<(ObjectRecord Version, string? Note)> PrepareAsync(
         S3Request request,
         ObjectRecord sent,
@@ -259,7 +274,7 @@ internal sealed class ReplicaReceiver(
     {
         RequireVersioning(request.Bucket);
         var (version, note) = await rules.AdaptAsync(request, sent, cancellationToken);
-        await rules.RequireAddableAsync(request, version, cancellationToken);
+        await authorizer.RequireAddableAsync(request, version, cancellationToken);
         var order = await ReplicaOrder.ChooseAsync(metadata, request.Bucket, version, cancellationToken);
         return (version with { Order = order }, note);
     }
@@ -294,6 +309,7 @@ internal sealed class ReplicaReceiver(
     )
     {
         var bucket = request.Bucket;
+        await rules.AdmitIdAsync(bucket, version, cancellationToken);
         var command = new Commands.AddReplica
         {
             Time = time.GetUtcNow(),

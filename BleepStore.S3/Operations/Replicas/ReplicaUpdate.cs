@@ -7,6 +7,8 @@ namespace BleepStore.S3.Operations.Replicas;
 /// <summary>Applies the attributes that a replicated update lists, and no others.</summary>
 internal static class ReplicaUpdate
 {
+    public const string KeepsHold = "The destination keeps a legal hold that did not come from this source.";
+
     private const string KeepsCompliance = "The destination keeps its compliance-mode retention.";
     private const string KeepsGovernance =
         $"The destination keeps a longer retention, because shortening it requires {GovernanceBypass.Action}.";
@@ -40,6 +42,41 @@ internal static class ReplicaUpdate
         }
 
         return (changed, stored.Lock.Mode == RetentionMode.Governance ? KeepsGovernance : KeepsCompliance);
+    }
+
+    /// <summary>
+    /// Returns whether a sender's whole state would lift a hold that the sender did not place. Such a message does not say that the hold
+    /// was released: MinIO sends it for every new tag.
+    /// </summary>
+    public static bool WouldLiftOtherHold(ObjectRecord stored, ObjectRecord sent, string origin)
+    {
+        if (stored.Lock.LegalHold != LegalHold.On || sent.Lock.LegalHold == LegalHold.On)
+        {
+            return false;
+        }
+
+        // The origin of a BleepStore site changes when it is restored, so only the kinds of sender are compared.
+        var isForeign = origin == ReplicationState.ForeignOrigin;
+        if (stored.Replication is { IsReplica: true } replica)
+        {
+            return replica.HoldOrigin is not { } placer || (placer == ReplicationState.ForeignOrigin) != isForeign;
+        }
+
+        return isForeign && ImportMark.Parse(stored.ImportMark) is not { HasHold: true };
+    }
+
+    /// <summary>Records in an imported version's mark that its source has placed or released the hold.</summary>
+    public static ObjectRecord WithImportedHold(ObjectRecord stored, ObjectRecord changed)
+    {
+        if (changed.Lock.LegalHold == stored.Lock.LegalHold || ImportMark.Parse(stored.ImportMark) is not { } mark)
+        {
+            return changed;
+        }
+
+        return changed with
+        {
+            ImportMark = mark.WithHold(changed.Lock.LegalHold).ToString(),
+        };
     }
 
     private static bool Omits(VersionAttributes? changes, VersionAttributes attribute) =>

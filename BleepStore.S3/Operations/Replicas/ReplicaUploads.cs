@@ -7,7 +7,6 @@ using BleepStore.S3.Operations.Uploads;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Rules.Quotas;
-using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Checksums;
 using BleepStore.S3.Wire.Protocol;
 
@@ -18,6 +17,7 @@ internal sealed class ReplicaUploads(
     IMetadataStore metadata,
     ReplicaReceiver receiver,
     ReplicaRules rules,
+    ReplicaAuthorizer authorizer,
     ContentWriter blobs,
     ObjectKeys keys,
     QuotaGuard quotas,
@@ -108,11 +108,20 @@ internal sealed class ReplicaUploads(
         var upload = number is >= 1 and <= S3Limits.MaxPartNumber
             ? await GetAsync(bucket, key, uploadId, cancellationToken)
             : throw ImportProtocol.Invalid("The part number is invalid.");
+        await authorizer.RequirePartAsync(request, VersionOf(upload), cancellationToken);
         var dataKey = upload.Encryption is null
             ? null
             : await keys.TryUnwrapAsync(upload.Encryption, customerKey: null, cancellationToken);
         using var body = request.OpenBody(StoredBody.RequirementsOfPart(upload, limits.MaxObjectBytes));
-        var stored = await blobs.StoreAsync(bucket.Name, key, upload.StorageClass, body, isPart: true, dataKey, cancellationToken);
+        var stored = await blobs.StoreAsync(
+            bucket.Name,
+            key,
+            upload.StorageClass,
+            body,
+            isPart: true,
+            dataKey,
+            cancellationToken
+        );
         if (!expected.Matches(body))
         {
             await blobs.DiscardAsync(stored.Content);
@@ -167,7 +176,7 @@ internal sealed class ReplicaUploads(
         };
 
         // The upload decides the encryption and the storage class, whatever this request says.
-        await rules.RequireAddableAsync(request, stored, cancellationToken);
+        await authorizer.RequireAddableAsync(request, stored, cancellationToken);
         return await receiver.CommitAsync(request, stored, WrittenContent.Empty, parts, cancellationToken) with
         {
             Note = note,

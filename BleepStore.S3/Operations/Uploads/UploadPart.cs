@@ -1,11 +1,9 @@
 using BleepStore.Metadata;
-using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Operations.Objects;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Rules.Quotas;
-using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Checksums;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.S3.Wire.Xml;
@@ -73,7 +71,15 @@ internal sealed class UploadPart(
             return exceeded;
         }
 
-        var stored = await blobs.StoreAsync(request.Bucket.Name, request.Key, upload.StorageClass, body, isPart: true, encryption?.Key, cancellationToken);
+        var stored = await blobs.StoreAsync(
+            request.Bucket.Name,
+            request.Key,
+            upload.StorageClass,
+            body,
+            isPart: true,
+            encryption?.Key,
+            cancellationToken
+        );
         var part = stored.ToPart(upload, number, encryption?.Record);
         var command = PartParameters.Put(request, part, stored.Content.InlineBody, time);
         var outcome = await blobs.CommitAsync(metadata, command, stored.Content, cancellationToken);

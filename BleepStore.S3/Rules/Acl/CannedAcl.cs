@@ -12,6 +12,9 @@ internal static class CannedAcl
     public static AccessControlList Private(string ownerId) =>
         new(ownerId, [new AclGrant(GranteeKind.CanonicalUser, ownerId, AclPermission.FullControl)]);
 
+    /// <summary>Returns whether an ACL grants nothing to anyone but its owner.</summary>
+    public static bool IsPrivate(AccessControlList acl) => acl.Grants.All(grant => grant.Grantee == acl.OwnerId);
+
     /// <summary>Expands a canned ACL into grants.</summary>
     /// <param name="name">Value of <c>x-amz-acl</c>.</param>
     /// <param name="ownerId">The owner of the bucket or object.</param>

@@ -216,9 +216,10 @@ internal sealed record ParsedReplicationRule(
 
         string? FindProblem()
         {
-            if (kms == true && string.IsNullOrEmpty(key))
+            // S3 requires a key ID, because its keys are regional. Without one, a replica here keeps its source's key ID.
+            if (kms == true && key is "")
             {
-                return "ReplicaKmsKeyID must be specified if SseKmsEncryptedObjects tag is present.";
+                return "ReplicaKmsKeyID must not be empty.";
             }
 
             if (kms is null && key is not null)

@@ -241,9 +241,12 @@ public sealed class ReplicationRuleTests
             (
                 "InvalidRequest",
                 [
-                    Rule(
-                        more: "<SourceSelectionCriteria><SseKmsEncryptedObjects><Status>Enabled</Status></SseKmsEncryptedObjects></SourceSelectionCriteria>"
-                    ),
+                    Rule()
+                        .Replace(
+                            "</Bucket>",
+                            "</Bucket><EncryptionConfiguration><ReplicaKmsKeyID>k</ReplicaKmsKeyID></EncryptionConfiguration>",
+                            StringComparison.Ordinal
+                        ),
                 ]
             ),
             ("InvalidRequest", [Rule("missing")]),

@@ -45,6 +45,7 @@ internal sealed class BleepStoreBucket(
 
         // A late request changes nothing, unless the version has been deleted in the meantime.
         delivery.IsOrderAtRisk = job.ReplicatesDeletes;
+        await RestoreMarkerAsync(job, delivery);
         var reply = job.Version.IsDeleteMarker
             ? await CallAsync(job, ReplicaProtocol.Marker, message, delivery)
             : await PutAsync(job, message, delivery);
@@ -182,6 +183,12 @@ internal sealed class BleepStoreBucket(
         Delivery delivery
     )
     {
+        if (reply.IsCurrent == true && !job.IsDelivered(job.Version))
+        {
+            // The marker can expire again while the data is on its way.
+            await RestoreMarkerAsync(job, delivery);
+        }
+
         // An import gives a null version another order than it had when its first site replicated it.
         var needsReceipt = reply.IsSeeded || reply.NullOrder != job.Version.Order;
         var receipt = needsReceipt && reply.NullOrder is { } order ? VersionIds.Of(order, salt: 0) : null;
@@ -218,6 +225,24 @@ internal sealed class BleepStoreBucket(
         return reply.IsMissing
             ? new DeliveryResult(DeliveryOutcome.Outage, "The replica was deleted during its delivery.")
             : done;
+    }
+
+    // A destination's lifecycle rule removes a marker that hides nothing yet. A version that is sent late must not arrive without it.
+    private async Task RestoreMarkerAsync(ReplicaJob job, Delivery delivery)
+    {
+        if (!job.MayExist || job.Version.IsDeleteMarker)
+        {
+            return;
+        }
+
+        var latest = await sources
+            .ListKeyAsync(job.Source, job.Version.Key, delivery.Token)
+            .FirstOrDefaultAsync(delivery.Token);
+        if (latest is { IsDeleteMarker: true } && job.IsDelivered(latest))
+        {
+            var marker = job with { Version = latest };
+            await CallAsync(marker, ReplicaProtocol.Marker, await DescribeAsync(marker, delivery), delivery);
+        }
     }
 
     private async Task<ReplicaMessage> DescribeAsync(ReplicaJob job, Delivery delivery)

@@ -41,7 +41,8 @@ internal sealed record ReplicaDifference(
 /// <summary>The numbers of versions in a comparison.</summary>
 /// <param name="Extra">The versions that only the destination has. Deletes usually do not replicate, so they are not a fault.</param>
 /// <param name="SkippedReplicas">The source's replicas that were not selected.</param>
-internal readonly record struct ComparisonCounts(long Compared, long Extra, long SkippedReplicas);
+/// <param name="Unselected">The other versions that no rule selects.</param>
+internal readonly record struct ComparisonCounts(long Compared, long Extra, long SkippedReplicas, long Unselected);
 
 /// <summary>The two sides of a comparison, and what to compare.</summary>
 /// <param name="Selects">Returns whether a rule covers a version.</param>
@@ -56,7 +57,11 @@ internal sealed record ComparisonScope(
     Func<ObjectRecord, bool> Selects,
     bool ReadsData,
     DateTimeOffset StartedAt
-);
+)
+{
+    /// <summary>Returns whether a rule's filter matches a version that the rule then skips for its SSE-KMS encryption.</summary>
+    public Func<ObjectRecord, bool> SkipsKms { get; init; } = _ => false;
+}
 
 /// <summary>Compares the versions of one key once. Its memory does not depend on their number.</summary>
 internal sealed class KeyComparison(ComparisonScope scope, string key, Delivery delivery)
@@ -88,11 +93,21 @@ internal sealed class KeyComparison(ComparisonScope scope, string key, Delivery 
             var state = version.Replication?.Find(scope.DestinationId);
             if (!scope.Selects(version))
             {
-                Counts = Counts with
-                {
-                    SkippedReplicas = Counts.SkippedReplicas + (version.Replication is { IsReplica: true } ? 1 : 0),
-                };
+                Counts = version.Replication is { IsReplica: true }
+                    ? Counts with
+                    {
+                        SkippedReplicas = Counts.SkippedReplicas + 1,
+                    }
+                    : Counts with
+                    {
+                        Unselected = Counts.Unselected + 1,
+                    };
                 _hasNewerCopy |= found is not null;
+                if (found is null && scope.SkipsKms(version))
+                {
+                    yield return new(ReplicaDifference.NotReplicable, version, KeyDifference.NeedsKms);
+                }
+
                 continue;
             }
 

@@ -17,6 +17,9 @@ internal sealed class RemoteChannel(S3Endpoint endpoint, string bucket, int feat
 
     private volatile bool _isSupported = featureLevel >= ServerFeatures.OldestPeer;
 
+    // Signing object data means reading it twice, so it is done only for a destination whose policies ask for it.
+    private volatile bool _signsData;
+
     public async Task<ReplicaReply> SendAsync(
         Caller.Account author,
         string action,
@@ -32,8 +35,47 @@ internal sealed class RemoteChannel(S3Endpoint endpoint, string bucket, int feat
             _isSupported = true;
         }
 
+        if (body.Length == 0 || _signsData)
+        {
+            return await SendAsync(action, key, message, body, isSigned: true, cancellationToken);
+        }
+
+        try
+        {
+            return await SendAsync(action, key, message, body, isSigned: false, cancellationToken);
+        }
+        catch (S3CallException e) when (e.Code == S3Errors.AccessDenied.Code)
+        {
+            var check = new ReplicaMessage { Origin = message.Origin };
+            var reply = await SendAsync(
+                ReplicaProtocol.Check,
+                key,
+                check,
+                ReplicaBody.Empty,
+                isSigned: true,
+                cancellationToken
+            );
+            if (!reply.TestsPayloadHash)
+            {
+                throw;
+            }
+        }
+
+        _signsData = true;
+        return await SendAsync(action, key, message, body, isSigned: true, cancellationToken);
+    }
+
+    private async Task<ReplicaReply> SendAsync(
+        string action,
+        string key,
+        ReplicaMessage message,
+        ReplicaBody body,
+        bool isSigned,
+        CancellationToken cancellationToken
+    )
+    {
         var json = JsonSerializer.SerializeToUtf8Bytes(message, ReplicaJson.Default.ReplicaMessage);
-        var reply = await PostAsync(action, key, json, body, cancellationToken);
+        var reply = await PostAsync(action, key, json, body, isSigned, cancellationToken);
         return JsonSerializer.Deserialize(reply, ReplicaJson.Default.ReplicaReply) ?? throw new JsonException();
     }
 
@@ -55,14 +97,15 @@ internal sealed class RemoteChannel(S3Endpoint endpoint, string bucket, int feat
         throw new DeliveryException(DeliveryOutcome.Outage, TooOld);
 
         Task CheckAsync(byte[] json) =>
-            PostAsync(ReplicaProtocol.Check, key, json, ReplicaBody.Empty, cancellationToken);
+            PostAsync(ReplicaProtocol.Check, key, json, ReplicaBody.Empty, isSigned: true, cancellationToken);
     }
 
-    private Task<string> PostAsync(
+    private async Task<string> PostAsync(
         string action,
         string key,
         byte[] json,
         ReplicaBody body,
+        bool isSigned,
         CancellationToken cancellationToken
     )
     {
@@ -75,8 +118,9 @@ internal sealed class RemoteChannel(S3Endpoint endpoint, string bucket, int feat
         )
         {
             Headers = [(ReplicaProtocol.Header, ReplicaProtocol.FormatHeader(json))],
+            ContentSha256 = isSigned ? await body.HashAsync(json, cancellationToken) : null,
             Content = body.ToContent(json),
         };
-        return endpoint.ReadAsync(call, cancellationToken);
+        return await endpoint.ReadAsync(call, cancellationToken);
     }
 }

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Net;
+using System.Security.Cryptography;
 
 namespace BleepStore.Transfer.Replication.Destinations;
 
@@ -14,6 +15,17 @@ internal sealed record ReplicaBody(long Length, Func<ValueTask<Stream>> Open)
 
     /// <summary>Returns HTTP content that streams the prefix and then the data.</summary>
     public HttpContent ToContent(ReadOnlyMemory<byte> prefix) => new Content(prefix, this);
+
+    /// <summary>Returns the hexadecimal SHA-256 of what <see cref="ToContent"/> sends.</summary>
+    public async Task<string> HashAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellationToken)
+    {
+        using var content = ToContent(prefix);
+        using var hash = SHA256.Create();
+        await using var sink = new CryptoStream(Stream.Null, hash, CryptoStreamMode.Write);
+        await content.CopyToAsync(sink, cancellationToken);
+        await sink.FlushFinalBlockAsync(cancellationToken);
+        return Convert.ToHexStringLower(hash.Hash!);
+    }
 
     private sealed class Content(ReadOnlyMemory<byte> prefix, ReplicaBody body) : HttpContent
     {

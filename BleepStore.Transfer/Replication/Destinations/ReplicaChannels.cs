@@ -1,3 +1,4 @@
+using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Operations.Replicas;
@@ -64,15 +65,8 @@ internal sealed class LocalReplicas(
 
         if (denial is not null)
         {
-            var needed = string.Join(
-                ", ",
-                definition.Requirements(verified.Incoming).Select(requirement => requirement.Action)
-            );
-            throw new S3Exception(
-                records.Bucket is null
-                    ? denial
-                    : denial.WithMessage($"The rule's author needs {needed} on the bucket {bucket}.")
-            );
+            var requirements = definition.Requirements(verified.Incoming);
+            throw new S3Exception(await ExplainAsync(denial, author, requirements, records.Bucket, cancellationToken));
         }
 
         var request = new S3Request(verified, definition, records)
@@ -83,6 +77,33 @@ internal sealed class LocalReplicas(
         var reply = await handler.ReceiveAsync(request, message, cancellationToken);
         events.OnCommitted(request.Event);
         return reply;
+    }
+
+    private async ValueTask<S3Error> ExplainAsync(
+        S3Error denial,
+        Caller.Account author,
+        IEnumerable<AccessRequirement> requirements,
+        BucketRecord? bucket,
+        CancellationToken cancellationToken
+    )
+    {
+        if (bucket is null)
+        {
+            return denial;
+        }
+
+        foreach (var requirement in requirements)
+        {
+            if (
+                await authors.FindDenialAsync(author, requirement, bucket, version: null, cancellationToken) is
+                { } cause
+            )
+            {
+                return denial.WithMessage(cause);
+            }
+        }
+
+        return denial;
     }
 
     private sealed record Channel(LocalReplicas Server, string Bucket, long? BucketId) : IReplicaChannel

@@ -98,7 +98,7 @@ async function askRule({ admin }, rule, save) {
     markers: false,
     existing: true,
     target: '',
-    rest: [],
+    rest: [element('SourceSelectionCriteria', [element('SseKmsEncryptedObjects', [status(true)])])],
     destinationRest: [],
   };
   const names = new Set(['', old.target, ...targets.map(target => target.name)]);

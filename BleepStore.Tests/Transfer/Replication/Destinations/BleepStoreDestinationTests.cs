@@ -200,7 +200,8 @@ public sealed class BleepStoreDestinationTests(SitesFixture sites) : IClassFixtu
         await GrantAsync("allow", QueryClient.Allow("s3:ReplicateObject", "s3:ReplicateDelete"));
         await link.SendAsync("k", marker);
         await GrantAsync("deny", QueryClient.Policy("Deny", "s3:ReplicateTags"));
-        (await link.SendAsync("k", id, DeliveryOutcome.Rejected))
+        var tagged = await link.PutAsync("tagged", "data", put => put.TagSet = [new Tag { Key = "a", Value = "b" }]);
+        (await link.SendAsync("tagged", tagged, DeliveryOutcome.Rejected))
             .Reason.ShouldNotBeNull()
             .ShouldContain("s3:ReplicateTags");
         (await link.DeleteAsync("k", id)).Outcome.ShouldBe(DeliveryOutcome.Rejected);

@@ -1,13 +1,18 @@
+using System.Text;
+using System.Text.Json;
 using Amazon.S3.Model;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
 using BleepStore.S3.Operations.Replicas;
+using BleepStore.S3.Requests;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Servers;
 using BleepStore.Transfer.Replication.Destinations;
 using Microsoft.Extensions.DependencyInjection;
+using UpdateProperty = BleepStore.Metadata.Commands.UpdateProperty;
 
 namespace BleepStore.Tests.Transfer.Replication.Destinations;
 
@@ -32,8 +37,8 @@ public sealed class ReplicaStepDenialTests(SitesFixture sites) : IClassFixture<S
         var marker = await MarkAsync(bucket);
         var current = await PutAsync(bucket);
         var message = new ReplicaMessage { Version = marker, Supersedes = [current.VersionId] };
-        var denied = await CreateUserDeniedAsync("s3:ReplicateObject", WithoutKms);
-        var spared = await CreateUserDeniedAsync("s3:ReplicateObject", WithSecretTag);
+        var denied = await CreateUserDeniedAsync("s3:DeleteObject", """ "Bool":{"aws:SecureTransport":"true"} """);
+        var spared = await CreateUserDeniedAsync("s3:ReplicateObject", WithoutKms);
 
         var error = await Should.ThrowAsync<S3Exception>(() =>
             SendAsync(denied, bucket, ReplicaProtocol.Promote, message)
@@ -102,6 +107,59 @@ public sealed class ReplicaStepDenialTests(SitesFixture sites) : IClassFixture<S
             var message = start with { Version = claimed, UploadId = uploadId, PartCount = 1 };
             return SendAsync(user, bucket, ReplicaProtocol.Put, message);
         }
+    }
+
+    [Fact]
+    public async Task A_request_commits_nothing_until_its_deferred_check_is_complete()
+    {
+        var bucket = await CreateBucketAsync();
+        var services = Server.Services;
+        var credential = await services.GetRequiredService<ICredentialLookup>().FindAsync(Server.AccessKey, Token);
+        var verified = services
+            .GetRequiredService<RuleAuthors>()
+            .CreateRequest(credential!.Caller, bucket.Name, S3Query.Empty, Stream.Null, length: 0);
+        var definition = ReplicaProtocol.Definitions[ReplicaProtocol.Put];
+        var (records, _) = await services.GetRequiredService<Authorizer>().AuthorizeAsync(verified, definition, Token);
+        var request = new S3Request(verified, definition, records);
+        var command = new UpdateProperty
+        {
+            Time = TimeProvider.System.GetUtcNow(),
+            Name = sites.NewName(),
+            Expected = null,
+            Value = "written",
+        };
+        using var guard = services.GetRequiredService<Reauthorizer>().Guard(request);
+
+        await Should.ThrowAsync<InvalidOperationException>(() => Store.ExecuteAsync(command, Token).AsTask());
+
+        (await Store.FindPropertyAsync(command.Name, Token)).ShouldBeNull();
+        request.CompleteDeferred([]);
+        await Store.ExecuteAsync(command, Token);
+        (await Store.FindPropertyAsync(command.Name, Token)).ShouldBe("written");
+    }
+
+    [Fact]
+    public async Task A_signed_payload_must_match_the_message_and_the_data()
+    {
+        var version = await PutAsync(await CreateBucketAsync()) with { Checksum = null };
+        var bucket = await CreateBucketAsync();
+        var message = new ReplicaMessage { Version = version, Md5 = version.ETag };
+        var json = JsonSerializer.Serialize(message, ReplicaJson.Default.ReplicaMessage);
+        var target = $"/{bucket.Name}?{ReplicaProtocol.Parameter}={ReplicaProtocol.Put}&key={Key}";
+        var header = (ReplicaProtocol.Header, ReplicaProtocol.FormatHeader(Encoding.UTF8.GetBytes(json)));
+        var client = new QueryClient(Server);
+
+        var forged = await client.S3Async(
+            "POST",
+            target,
+            json + "data",
+            header,
+            ("x-amz-content-sha256", new string('0', 64))
+        );
+
+        forged.Code.ShouldBe("XAmzContentSHA256Mismatch");
+        (await Store.FindLatestVersionAsync(bucket.BucketId, Key, Token)).ShouldBeNull();
+        (await client.S3Async("POST", target, json + "data", header)).Status.ShouldBe(200);
     }
 
     private async Task<BucketRecord> CreateBucketAsync()
