@@ -24,7 +24,7 @@ namespace BleepStore.Transfer;
 internal sealed record TransferSettings(
     BackupOptions Backup,
     string Location,
-    string RootKeySource,
+    RootKeyOrigin RootKeyOrigin,
     BackupDrives Drives,
     Func<IBackupTarget> OpenTarget,
     bool IsWritable
@@ -52,7 +52,7 @@ internal static class TransferRegistration
         )
         {
             Location = settings.Location,
-            RootKeySource = settings.RootKeySource,
+            RootKeyOrigin = settings.RootKeyOrigin,
             Drives = settings.Drives,
             Tiers = provider.GetRequiredService<StorageTiers>(),
             Jobs = provider.GetRequiredService<JobRunner>(),

@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization;
 using BleepStore.Configuration.Values;
 using BleepStore.Maintenance.Settings;
+using BleepStore.Provisioning.RootKeys;
 using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Protocol;
@@ -89,7 +90,7 @@ internal sealed class RestoreRoutes(BucketRestoreJobs jobs, BackupOptions option
 
         try
         {
-            var rootKey = body.RootKey is { } hex ? RootKey.Parse(hex, "root_key") : null;
+            var rootKey = body.RootKey is { } text ? RootKeySources.ParseSaved(text, "root_key") : null;
             var target = BackupTargets.Open(body.RequireTarget(), () =>
                 body.ResolveAccess(options.UseManagedIdentity, environment.Variables)
             );

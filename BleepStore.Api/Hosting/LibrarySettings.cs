@@ -64,7 +64,7 @@ internal static class LibrarySettings
         return new(
             options.Backup,
             BackupLocations.LocationOf(options),
-            RootKeyFile.DescribeSource(options, environment.Variables),
+            RootKeySources.OriginOf(options, environment.Variables),
             BackupLocations.DrivesOf(options),
             OpenTarget,
             IsWritable: !options.Server.IsReadOnly

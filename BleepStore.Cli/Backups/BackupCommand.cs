@@ -83,7 +83,7 @@ internal static class BackupCommand
                 Drives = BackupLocations.DrivesOf(options),
                 Clones = store.Ownership.Clones,
                 Tiers = store.Tiers,
-                RootKeySource = RootKeyFile.DescribeSource(options, environment),
+                RootKeyOrigin = RootKeySources.OriginOf(options, environment),
             };
             return await RunAsync("backup", report, BackUpAsync, signals.Stop);
 

@@ -9,7 +9,9 @@ namespace BleepStore.Cli.Backups;
 internal sealed class BackupCommands(CommandBuilder cli)
 {
     private readonly TargetOptions _shared = new(cli);
-    private readonly RootKeyOption _rootKey = new("Saved root key to test; fails unless it opens the latest snapshot");
+    private readonly RootKeyOption _rootKey = new(
+        "Saved root key or cluster secret to test; fails unless it opens the latest snapshot"
+    );
     private readonly Option<bool> _repair = new("--repair")
     {
         Description = "Fail if the damage cannot be recorded in the target for the next backup to repair",

@@ -136,9 +136,9 @@ internal static class RestoreCommand
                 filledTiers = [.. tiers.Tiers.All.Select(tier => tier.Name)];
             }
 
-            if (key is { IsNew: true })
+            if (key is not null)
             {
-                RootKeyFile.Restore(options.RootKeyPath, key.Key);
+                await key.InstallAsync(metadata, options, host, token);
             }
 
             var held = await RestoreEffects.ReviewAsync(metadata, options, filledTiers, arguments.Time, errors, token);
@@ -256,6 +256,13 @@ internal static class RestoreCommand
             await errors.WriteLineAsync(
                 $"The restored store has the new root key {key.Key.Id}, from {source}. "
                     + "Save a copy on another host now, because a restore of its future backups needs that key."
+            );
+        }
+
+        if (key is { IsSuccessor: true })
+        {
+            await errors.WriteLineAsync(
+                $"The snapshot's secrets were re-encrypted with the configured root key {key.Key.Id}, from {source}."
             );
         }
     }

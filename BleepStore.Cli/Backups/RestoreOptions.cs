@@ -39,7 +39,7 @@ internal sealed class RestoreOptions(CommandBuilder cli, TargetOptions shared)
         Description = "If metadata files of the snapshot are damaged, restore the rest and list what is missing",
     };
     private readonly RootKeyOption _rootKey = new(
-        "Saved root key of the snapshot. A full restore installs it, and a bucket restore only decrypts with it"
+        "Saved root key or cluster secret of the snapshot. A full restore installs it, and a bucket restore only decrypts with it"
     );
     private readonly Option<bool> _withoutRootKey = new("--without-root-key")
     {
@@ -151,7 +151,7 @@ internal sealed class RestoreOptions(CommandBuilder cli, TargetOptions shared)
             Overwrite = parsed.GetValue(_overwrite),
             DryRun = parsed.GetValue(shared.DryRun),
             Partial = parsed.GetValue(_partial),
-            RootKey = _rootKey.Read(parsed)?.ToHex(),
+            RootKey = _rootKey.ReadText(parsed),
             Rate = rate > 0 ? rate.ToString(CultureInfo.InvariantCulture) : null,
         };
         using var signals = new StopSignals(cancellationToken);

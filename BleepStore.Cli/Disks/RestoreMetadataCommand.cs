@@ -6,6 +6,7 @@ using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Maintenance.Snapshots;
+using BleepStore.Provisioning.RootKeys;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Provisioning.Store;
 using BleepStore.Provisioning.Store.Restore;
@@ -33,7 +34,7 @@ internal sealed class RestoreMetadataCommand(CommandBuilder cli)
     {
         var command = cli.Create(
             "restore-metadata",
-            "Restore lost metadata and the root key from the metadata snapshot and log on the object data disks (offline).",
+            "Restore lost metadata and a generated root key from the metadata snapshot and log on the object data disks (offline).",
             [_force, _kept, _json, .. _common.All],
             RunAsync
         );
@@ -104,11 +105,14 @@ internal sealed class RestoreMetadataCommand(CommandBuilder cli)
         }
 
         await OfflineSnapshot.TakeAsync(options, environment, cli.Errors, cancellationToken);
-        if (!info.Files.ContainsKey(SnapshotFiles.KeyFile) && options.Encryption.RootKeyService is null)
+        var hasKey =
+            info.Files.ContainsKey(SnapshotFiles.KeyFile)
+            || RootKeyFile.Locate(info.RootKeyId, options, cli.Environment) is not null;
+        if (!hasKey && options.Encryption.RootKeyService is null)
         {
             Warn(
                 "The snapshot has no root key file. "
-                    + $"Set {EncryptionOptions.RootKeyVariable} to the key that the server used before (ID {info.RootKeyId})."
+                    + $"Set {EncryptionOptions.RootKeyVariable} or encryption.root_key_file to the key that the server used before (ID {info.RootKeyId})."
             );
         }
 

@@ -15,6 +15,8 @@ internal static class ClusterOptions
     /// <summary>The value of <c>metadata.engine</c> that enables clustering.</summary>
     public const string EngineName = "raft";
 
+    public const int MinSecretLength = 32;
+
     private const int DefaultPort = 9100;
 
     private static readonly SettingType<string> Address = SettingTypes.TextWhere(
@@ -88,7 +90,7 @@ internal static class ClusterOptions
                 "cluster.secret",
                 "",
                 SettingTypes.TextWhere(
-                    text => text.Length >= 32,
+                    text => text.Length >= MinSecretLength,
                     "at least 32 characters long (generate one with openssl rand -hex 32)"
                 ),
                 isSecret: true

@@ -18,6 +18,9 @@ internal sealed record EncryptionOptions
     /// <summary>The environment variable that contains the key. It takes precedence over the file.</summary>
     public const string RootKeyVariable = "BLEEPSTORE_ROOT_KEY";
 
+    /// <summary>The environment variable that is <c>true</c> if the Helm chart has generated the key in <see cref="RootKeyVariable"/>.</summary>
+    public const string GeneratedKeyVariable = "BLEEPSTORE_ROOT_KEY_GENERATED";
+
     /// <summary>The root key file, or null for <c>root.key</c> next to the metadata database.</summary>
     public required string? RootKeyFile { get; init; }
 

@@ -13,6 +13,7 @@ internal static partial class UnknownVariables
     private static readonly string[] Known =
     [
         EncryptionOptions.RootKeyVariable,
+        EncryptionOptions.GeneratedKeyVariable,
         DataDirectory.CheckoutVariable,
         EnvironmentSettings.RuntimeDirectoryVariable,
         EnvironmentSettings.ConfigurationFileVariable,

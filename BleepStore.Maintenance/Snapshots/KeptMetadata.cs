@@ -33,6 +33,15 @@ internal static class KeptMetadata
         $"The disks keep snapshots and logs with changes that this metadata may lack, in {string.Join(", ", names.Select(name => $"{Folder}/{name}"))}. "
         + "To switch to them, see 'bleepstore disk restore-metadata --kept NAME'. To discard them, delete that directory on every disk.";
 
+    /// <summary>Removes the copies of a root key that the operator has placed. Other keys stay, because they may exist nowhere else.</summary>
+    public static void RemoveKey(string disk, string keyId)
+    {
+        foreach (var name in List(disk))
+        {
+            new SnapshotFolder(PathOf(disk, name)).RemoveKey(keyId);
+        }
+    }
+
     /// <summary>Sets aside the files of all earlier terms.</summary>
     public static void Keep(MetadataDisk disk, long term)
     {

@@ -467,6 +467,11 @@ internal sealed class MetadataProtection : IMetadataHistory, IChangeGate, IAsync
     {
         KeptMetadata.Keep(disk, _keptTerm);
         new SnapshotFolder(disk.Path).KeepOnly(latest, onProgress);
+        if (_settings.KeyPath is null)
+        {
+            KeptMetadata.RemoveKey(disk.Path, latest.RootKeyId);
+        }
+
         foreach (var segment in SegmentId.List(disk.Files, disk.Path).Where(segment => segment.IsBefore(firstNeeded)))
         {
             onProgress();

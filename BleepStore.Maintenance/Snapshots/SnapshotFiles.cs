@@ -19,8 +19,21 @@ internal static class SnapshotFiles
     public static ILoggedDatabase? FindDatabase(IMetadataStore metadata) =>
         (metadata as SqliteMetadataStore)?.Logging ?? (metadata as SharedMetadataStore)?.Logging;
 
+    /// <summary>Returns false if the file holds another root key, or is corrupt.</summary>
+    public static bool HoldsKey(string file, string keyId)
+    {
+        try
+        {
+            return RootKey.Parse(File.ReadAllText(file), file).Id == keyId;
+        }
+        catch (RootKeyException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Returns the content of each root key file by its name in a snapshot.</summary>
-    /// <param name="path">The root key file, or null if the key comes from the environment.</param>
+    /// <param name="path">The generated root key file, or null if the key must stay off the disks.</param>
     public static Dictionary<string, byte[]> ReadKeys(string? path)
     {
         var keys = new Dictionary<string, byte[]>(StringComparer.Ordinal);

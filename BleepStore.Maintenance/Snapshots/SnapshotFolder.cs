@@ -258,6 +258,25 @@ internal sealed partial class SnapshotFolder(string disk)
         }
     }
 
+    /// <summary>Removes the files of one root key from all snapshots, which stay valid.</summary>
+    public void RemoveKey(string keyId)
+    {
+        foreach (var directory in List())
+        {
+            var files = Array.FindAll(Directory.GetFiles(directory, SnapshotFiles.KeyFile + "*"), file =>
+                SnapshotFiles.HoldsKey(file, keyId)
+            );
+            if (files.Length > 0 && FindInfo(directory) is { } info)
+            {
+                Array.ForEach(files, file => info.Files.Remove(Path.GetFileName(file)));
+                var description = JsonSerializer.Serialize(info, Json.Default.SnapshotInfo);
+                DurableFile.Write(Path.Join(directory, InfoFile), description, isPrivate: true, overwrite: true);
+            }
+
+            Array.ForEach(files, File.Delete);
+        }
+    }
+
     // The time makes the name unique if unchanged metadata is copied again.
     private static string NameOf(SnapshotInfo info) =>
         string.Create(

@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace BleepStore.Maintenance.Snapshots;
 
 /// <summary>What the metadata snapshots and the log of a standalone server copy, and when.</summary>
-/// <param name="KeyPath">The root key file, or null if the key comes from the environment.</param>
+/// <param name="KeyPath">The generated root key file, or null if the key must stay off the disks.</param>
 /// <param name="Node">The node number under which the server records its boots.</param>
 internal sealed record SnapshotSettings(DatabaseFile Database, string? KeyPath, uint Node)
 {

@@ -117,7 +117,7 @@ internal static class RootKeyFile
         }
 
         var isDerived = options.Cluster is { } cluster && text == ClusterNode.DeriveRootKey(cluster.Secret);
-        return isDerived ? RootKeyNotice.ClusterSecret : EncryptionOptions.RootKeyVariable;
+        return isDerived ? SnapshotRootKey.ClusterSecret : EncryptionOptions.RootKeyVariable;
     }
 
     /// <summary>Names the place of a current or retired key. Returns null if this process cannot read it there.</summary>

@@ -113,7 +113,7 @@ public sealed class ClusterProcedureTests : IAsyncDisposable
         Node.Settings["cluster.secret"] = NewSecret;
         if (!includesKey)
         {
-            (await Node.RunAsync("restore", _cluster.Scratch)).Output.ShouldContain("original cluster.secret");
+            (await Node.RunAsync("restore", _cluster.Scratch)).Output.ShouldContain("put that secret in FILE");
             Node.Settings["cluster.secret"] = InProcessCluster.Secret;
         }
 

@@ -64,19 +64,6 @@ internal sealed record BackupKeys(SnapshotManifest Manifest, ProtectedKeys Prote
         }
     }
 
-    /// <summary>Returns the local root key if this snapshot or another one in the target includes it.</summary>
-    public async Task<RootKey?> FindIncludedAsync(BackupRepository repository, CancellationToken cancellationToken)
-    {
-        var holder = await repository
-            .ReadManifestsAsync(cancellationToken)
-            .Prepend(Manifest)
-            .FirstOrDefaultAsync(
-                snapshot => snapshot.RootKeyId == LocalRootKeyId && snapshot.RootKey is not null,
-                cancellationToken
-            );
-        return holder?.RootKey is { } hex ? RootKey.Parse(hex, "the snapshot") : null;
-    }
-
     /// <summary>Reads the keys of every snapshot, oldest first.</summary>
     /// <exception cref="BackupCorruptException">A snapshot is corrupt, so its needs are unknown.</exception>
     public static async IAsyncEnumerable<BackupKeys> ListAsync(

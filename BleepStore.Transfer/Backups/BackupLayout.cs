@@ -13,6 +13,7 @@ namespace BleepStore.Transfer.Backups;
 /// backup.json                    the store ID
 /// snapshots/{run}.json           <see cref="SnapshotManifest"/>, written last
 /// snapshots/{run}.blobs          format 1 only; ignored, and deleted with its snapshot
+/// snapshots/{run}.key            <see cref="RootKeySeal"/>, if the snapshot has one
 /// snapshots/{run}.pending        exists while the two manifests are written or deleted
 /// snapshots/{run}.corrupt        <see cref="SnapshotMarks"/>
 /// snapshots/{lock name}.reader   <see cref="ReaderHold"/>; not a backup file
@@ -40,6 +41,7 @@ internal static partial class BackupLayout
     public const string Catalog = "catalog";
     public const string PendingSuffix = ".pending";
     public const string CorruptSuffix = ".corrupt";
+    public const string SealSuffix = ".key";
     public const string HoldSuffix = ".reader";
 
     private const string Copies = "copies/";
@@ -50,10 +52,10 @@ internal static partial class BackupLayout
     [GeneratedRegex(
         @"^(snapshots/"
             + RunPattern
-            + @"\.(json|blobs|pending|corrupt)"
+            + @"\.(json|key|blobs|pending|corrupt)"
             + "|copies/snapshots/"
             + RunPattern
-            + @"\.json"
+            + @"\.(json|key)"
             + "|usage/"
             + RunPattern
             + "|catalog/[0-9a-f]{32}"

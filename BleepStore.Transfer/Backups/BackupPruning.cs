@@ -80,7 +80,19 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
                 }
             }
 
+            // Interrupted runs and earlier releases leave seals without a snapshot.
+            var seals = _repository.ListMirroredAsync(BackupLayout.Snapshots, cancellationToken).Where(IsLeftSeal);
+            foreach (var seal in await seals.ToListAsync(cancellationToken))
+            {
+                await DeleteAsync(seal, cancellationToken);
+            }
+
             await PrunePacksAsync(plan, MayDelete, cancellationToken);
+
+            bool IsLeftSeal(BackupFile file) =>
+                file.Name.EndsWith(BackupLayout.SealSuffix, StringComparison.Ordinal)
+                && !names.Contains(BackupLayout.RunOf(file.Name))
+                && MayDelete(file.Name);
 
             bool MayDelete(string name) => !BackupLayout.IsNewerThan(name, latest) && !policy.Protects(name);
         }

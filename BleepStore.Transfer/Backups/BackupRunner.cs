@@ -59,8 +59,8 @@ internal sealed class BackupRunner(
 
     public BackupDrives Drives { get; init; } = new(dataDirectory: null);
 
-    /// <summary>The file or setting that holds a local root key, for messages.</summary>
-    public string? RootKeySource { get; init; }
+    /// <summary>Null if unknown. The root key then counts as placed.</summary>
+    public RootKeyOrigin? RootKeyOrigin { get; init; }
 
     public StorageTiers Tiers { get; init; } = StorageTiers.None;
 
@@ -80,7 +80,7 @@ internal sealed class BackupRunner(
         );
 
     /// <summary>Writes a snapshot and applies the retention setting.</summary>
-    /// <exception cref="BackupTargetException">The target cannot be used, or a tier with data to copy is unavailable.</exception>
+    /// <exception cref="BackupTargetException">The target cannot be used, or the snapshot lacks a tier's data or a generated root key.</exception>
     public async Task<SnapshotManifest> RunAsync(
         IBackupTarget target,
         BackupSettings settings,
@@ -132,7 +132,8 @@ internal sealed class BackupRunner(
             ?? await Timelines.FindPrunedAsync(repository, metadata, location, cancellationToken)
             ?? (isFirst ? Timelines.First : run);
         var sequence = metadata.PublishedSequence;
-        var (manifest, outage) = await CopyAsync(catalog, parent, run, settings, progress, cancellationToken);
+        var writer = new SnapshotWriter(catalog, run, parent, rootKey);
+        var (manifest, outage) = await CopyAsync(catalog, writer, run, settings, progress, cancellationToken);
         var bootBase = await Timelines.ReadBootBaseAsync(metadata, manifest.HighestBoot, cancellationToken);
         var receipt = Writes is null ? null : BackupReceipt.PropertyOf(target);
         manifest = manifest with
@@ -149,6 +150,8 @@ internal sealed class BackupRunner(
         }
 
         await RequireFilesAsync(catalog, manifest, cancellationToken);
+        var key = new SnapshotRootKey(repository, rootKey, RootKeyOrigin, previous);
+        await key.SealAsync(manifest, writer.Root, cancellationToken);
         await repository.WriteManifestAsync(manifest, cancellationToken);
         if (receipt is not null)
         {
@@ -166,15 +169,13 @@ internal sealed class BackupRunner(
             }
             : null;
         await new TargetRepair(catalog, targetLock, progress).RunAsync(marked, retention, cancellationToken);
+        var keyFailure = await key.ReportAsync(manifest, writer.Needs, progress, cancellationToken);
 
-        progress.AddLimitation(
-            await RootKeyNotice.ForBackupAsync(repository, manifest, previous, RootKeySource, cancellationToken)
-        );
-
-        // The snapshot is written anyway, so that the outage of a tier or disk does not leave the other data unprotected.
-        return outage is null
-            ? manifest
-            : throw new BackupTargetException($"Snapshot {manifest.Name} is incomplete. {outage}");
+        // The snapshot is written anyway, so that an outage or a missing key does not leave the other data unprotected.
+        var failure = outage is null
+            ? keyFailure
+            : $"Snapshot {manifest.Name} is incomplete. {outage} {keyFailure}".TrimEnd();
+        return failure is null ? manifest : throw new BackupTargetException(failure);
     }
 
     private async Task RequirePresentAsync(
@@ -287,7 +288,7 @@ internal sealed class BackupRunner(
 
     private async Task<(SnapshotManifest Manifest, string? Outage)> CopyAsync(
         PackCatalog catalog,
-        ParentSnapshot parent,
+        SnapshotWriter writer,
         string run,
         BackupSettings settings,
         CheckRun progress,
@@ -303,7 +304,6 @@ internal sealed class BackupRunner(
         var damagedBefore = progress.GetTotals().Damaged;
         using var reader = readers.Enter(metadata.PublishedSequence);
         reader.KeepOnly(new HeldContent { Others = static _ => true });
-        var writer = new SnapshotWriter(catalog, run, parent, rootKey);
         var manifest = await TakeAsync(writer, run, settings, progress, cancellationToken);
 
         // From here on, garbage collection must keep only the blobs that have not been copied to the backup yet.

@@ -25,7 +25,10 @@ internal sealed class SavedKeyCheck(RootKey? saved, Func<string, string?> locate
 
         foreach (var group in newestFirst.GroupBy(keys => (keys.LocalRootKeyId, keys.Protected.Root?.Service)))
         {
-            progress.AddLimitation(Describe([.. group]));
+            var isSealed =
+                await new CarriedKeys(repository).FindSealAsync(group.First().Manifest.Name, cancellationToken)
+                is not null;
+            progress.AddLimitation(Describe([.. group], isSealed));
         }
 
         if (saved is not null && newestFirst.FirstOrDefault()?.IsOpenedBy(saved) != true)
@@ -38,7 +41,7 @@ internal sealed class SavedKeyCheck(RootKey? saved, Func<string, string?> locate
         }
     }
 
-    private string? Describe(BackupKeys[] group)
+    private string? Describe(BackupKeys[] group, bool isSealed)
     {
         var latest = group[0];
         var snapshots =
@@ -60,9 +63,14 @@ internal sealed class SavedKeyCheck(RootKey? saved, Func<string, string?> locate
             return null;
         }
 
+        if (isSealed)
+        {
+            return $"a full restore of {snapshots} needs the root secret that seals root key {id}";
+        }
+
         var source = locate(id);
         var place = source is null ? "it was not found with this configuration" : $"it comes from {source}";
-        var advice = saved is null ? $"; {RootKeyNotice.Advise(source)}" : "";
+        var advice = saved is null ? $"; {SnapshotRootKey.Advise(source)}" : "";
         return $"a full restore of {snapshots} needs root key {id}, which the target lacks ({place}){advice}";
     }
 }

@@ -61,6 +61,11 @@ internal sealed class SnapshotWriter(PackCatalog catalog, string run, ParentSnap
     /// <summary>The wrapped keys in the snapshot. They are its first row.</summary>
     public ProtectedKeys Keys { get; private set; } = ProtectedKeys.None;
 
+    public KeyNeeds Needs { get; } = new();
+
+    /// <summary>The root credentials in the snapshot, if it has any.</summary>
+    public CredentialRecord? Root { get; private set; }
+
     /// <summary>Bucket names by ID.</summary>
     public Dictionary<long, string> Buckets { get; } = [];
 
@@ -99,6 +104,7 @@ internal sealed class SnapshotWriter(PackCatalog catalog, string run, ParentSnap
 
     private void Inspect(SnapshotRow row, CheckRun progress)
     {
+        Needs.Observe(row);
         switch (row.Record)
         {
             case BucketRecord bucket:
@@ -109,6 +115,7 @@ internal sealed class SnapshotWriter(PackCatalog catalog, string run, ParentSnap
                 break;
             case CredentialRecord credential:
                 RequireKey(credential.WrappedSecret);
+                Root = credential.IsStoreRoot ? credential : Root;
                 break;
             case StoreKeyRecord { Id: ProtectedKeys.RowId } keys:
                 Keys = ProtectedKeys.Of(keys);

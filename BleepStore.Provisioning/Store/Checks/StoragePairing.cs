@@ -121,7 +121,7 @@ internal sealed class StoragePairing(
             pool is null || options.Cluster is not null
                 ? null
                 : await MetadataProtection.OpenAsync(
-                    SnapshotConfiguration.Of(options, environment, metadata),
+                    SnapshotConfiguration.Of(options, environment),
                     environment.Time,
                     metadata,
                     pool.Disks,

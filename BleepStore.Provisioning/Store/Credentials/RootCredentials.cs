@@ -1,11 +1,8 @@
-using System.Text;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
 using BleepStore.Configuration.Sources;
-using BleepStore.Metadata.Records;
 using BleepStore.S3.Accounts;
-using BleepStore.S3.Authentication.Identities;
-using BleepStore.S3.Authentication.Signatures;
+using BleepStore.Transfer.Backups;
 
 namespace BleepStore.Provisioning.Store;
 
@@ -40,7 +37,8 @@ internal sealed record RootCredentials
             root = await store.Metadata.SearchCredentialsAsync(static key => key.IsStoreRoot, cancellationToken);
         }
 
-        if (root is not { Active: true } || FindSecret(root, store.RootKey) is not { } secret)
+        // A read-only server must start despite a corrupt record, so that other keys can rescue the data.
+        if (root is not { Active: true } || SnapshotRootKey.FindSecret(root, store.RootKey) is not { } secret)
         {
             return new RootCredentials();
         }
@@ -61,19 +59,5 @@ internal sealed record RootCredentials
             HasDefaultSecret = accessKey is not null,
             AreLoopbackOnly = isRestricted && !auth.AllowDefaultCredentials,
         };
-    }
-
-    private static string? FindSecret(CredentialRecord root, RootKey rootKey)
-    {
-        try
-        {
-            var context = StoreCredentialLookup.ContextOf(root.AccessKey);
-            return Encoding.UTF8.GetString(rootKey.Unwrap(root.WrappedSecret.Span, context));
-        }
-        catch (RootKeyException)
-        {
-            // A read-only server must start despite a corrupt record, so that other keys can rescue the data.
-            return null;
-        }
     }
 }

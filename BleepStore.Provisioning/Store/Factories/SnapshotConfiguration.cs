@@ -1,6 +1,5 @@
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Snapshots;
-using BleepStore.Metadata;
 using BleepStore.Provisioning.RootKeys;
 using BleepStore.Provisioning.Startup;
 
@@ -17,12 +16,12 @@ internal static class SnapshotConfiguration
         options is { Cluster: null, Metadata.IsOnDisk: true }
         && options.Storage.MetadataSnapshotInterval > TimeSpan.Zero;
 
-    public static SnapshotSettings Of(
-        BleepStoreOptions options,
-        HostEnvironmentValues environment,
-        IMetadataStore metadata
-    ) =>
-        new(options.Metadata.DatabaseFile, RootKeyFile.PathOf(options, environment, metadata), StoreOpener.Node)
+    public static SnapshotSettings Of(BleepStoreOptions options, HostEnvironmentValues environment) =>
+        new(
+            options.Metadata.DatabaseFile,
+            RootKeySources.IsDefaultFile(options, environment.Variables) ? options.RootKeyPath : null,
+            StoreOpener.Node
+        )
         {
             HasLog = HasSnapshots(options) && options.Storage.HasMetadataLog,
             Interval = options.Storage.MetadataSnapshotInterval,

@@ -60,7 +60,7 @@ internal sealed partial class StartupLog(BleepStoreOptions options, HostEnvironm
     [LoggerMessage(
         9780,
         LogLevel.Information,
-        "Using root key {Id} from {Source}. Keep a copy on another host: a full restore needs it, and backups omit it by default"
+        "Using root key {Id} from {Source}. A full restore needs it, so keep a copy on another host unless your backups carry it"
     )]
     private static partial void LogRootKey(ILogger logger, string id, string source);
 

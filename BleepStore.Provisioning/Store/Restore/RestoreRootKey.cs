@@ -1,6 +1,7 @@
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
+using BleepStore.Metadata;
 using BleepStore.Provisioning.RootKeys;
 using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Authentication.Signatures;
@@ -17,6 +18,9 @@ internal sealed record RestoreRootKey(RootKey Key, bool IsNew = false, bool IsRe
 {
     private const string KeylessAdvice =
         "If the key is lost, pass --without-root-key to restore everything that it does not encrypt.";
+
+    /// <summary>True if <see cref="Key"/> is the configured key, and holds the snapshot's as a previous one. The restore must re-encrypt the secrets.</summary>
+    public bool IsSuccessor { get; private init; }
 
     /// <summary>Finds the key before the restore writes anything. Returns null if the snapshot needs none.</summary>
     /// <param name="saved">The key from <c>--root-key</c>, if any.</param>
@@ -69,10 +73,20 @@ internal sealed record RestoreRootKey(RootKey Key, bool IsNew = false, bool IsRe
             return new RestoreRootKey(fileKey);
         }
 
-        var included = saved ?? await keys.FindIncludedAsync(repository, cancellationToken);
-        if (included is not null && (local.IsNew || (options.Cluster is not null && !hasFile)))
+        var carried = new CarriedKeys(repository);
+        saved?.Select(needed, isKept: _ => false);
+        var included = saved ?? await carried.FindAsync(needed, options.Auth.SecretKey, cancellationToken);
+        var isDerived = RootKeyFile.DescribeSource(options, environment) == SnapshotRootKey.ClusterSecret;
+        if (included is not null && (local.IsNew || (isDerived && !hasFile)))
         {
             return new RestoreRootKey(included, IsNew: true);
+        }
+
+        // A root.key in the data directory is more likely the trace of another store than the operator's choice.
+        if (included is not null && !RootKeySources.IsDefaultFile(options, environment))
+        {
+            local.Key.AddPrevious(included);
+            return local with { IsSuccessor = true };
         }
 
         if (saved is not null)
@@ -98,7 +112,12 @@ internal sealed record RestoreRootKey(RootKey Key, bool IsNew = false, bool IsRe
             throw Unavailable(problem + $"The key is in {file}.");
         }
 
-        if (!local.IsNew)
+        if (await carried.ListSealsAsync(needed, cancellationToken) is not [])
+        {
+            problem +=
+                "The backup holds the key, sealed under another root secret: set auth.secret_key to the value that it had at the time of the snapshot. ";
+        }
+        else if (!local.IsNew)
         {
             problem +=
                 await SnapshotAdvice.ForWrongKeyAsync(
@@ -111,7 +130,7 @@ internal sealed record RestoreRootKey(RootKey Key, bool IsNew = false, bool IsRe
         }
 
         var drives = survey.HasPoolData
-            ? "If the drives of a single node's pool have survived, they hold the key and the later changes: "
+            ? "If the drives of a single node's pool have survived, they hold the later changes and a generated key: "
                 + "list them in storage.disks, and run 'bleepstore disk restore-metadata' instead. "
             : "";
         return mayReplace
@@ -121,10 +140,28 @@ internal sealed record RestoreRootKey(RootKey Key, bool IsNew = false, bool IsRe
             }
             : throw Unavailable(
                 problem
-                    + "Only backups made with --with-root-key include the key. "
-                    + "If the backup is from a cluster that derived its key from cluster.secret, "
-                    + $"restore with a cluster configuration that has the original cluster.secret. {drives}{KeylessAdvice}"
+                    + $"For a cluster that derived its key from cluster.secret, put that secret in FILE. {drives}{KeylessAdvice}"
             );
+    }
+
+    /// <summary>Makes the restored metadata readable with the configuration. Safe to repeat.</summary>
+    public async Task InstallAsync(
+        IMetadataStore metadata,
+        BleepStoreOptions options,
+        HostEnvironmentValues environment,
+        CancellationToken cancellationToken
+    )
+    {
+        if (IsNew)
+        {
+            RootKeyFile.Restore(options.RootKeyPath, Key);
+        }
+
+        if (IsSuccessor)
+        {
+            using var rotation = RootKeyRotation.Of(options, environment, metadata, Key);
+            await rotation.RewrapAllAsync(cancellationToken);
+        }
     }
 
     /// <summary>Returns the configured key, or else a new one.</summary>

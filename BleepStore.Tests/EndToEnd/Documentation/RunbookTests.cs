@@ -36,6 +36,8 @@ public sealed class RunbookTests
     private const string Backups = """
         start_minio /mnt/provider
         mc mb old/backups
+        sed -i s/change-this-secret/a-secret-that-seals-the-key/ bleepstore.yaml
+        export MC_HOST_new=http://admin:a-secret-that-seals-the-key@127.0.0.1:9000
         systemctl start bleepstore
         @ use/users.md Create a bucket and a key
         @ use/users.md Grant permissions
@@ -50,7 +52,7 @@ public sealed class RunbookTests
         @ operate/backup.md Back up to two targets
         read -r _ _ _ _ _ user job < /etc/cron.d/bleepstore-backup
         env -i -C / DOTNET_ROOT="$DOTNET_ROOT" AWS_EC2_METADATA_DISABLED=true /usr/sbin/runuser -u "$user" -- "$job"
-        [[ $(mc ls old/backups/store/snapshots/ | wc -l) == 2 ]]
+        [[ $(mc ls old/backups/store/snapshots/ | grep -c json) == 2 ]]
         @ reference/status.md Run the restart check
         @ operate/upgrading.md Before the upgrade
         @ operate/upgrading.md During the upgrade
@@ -78,6 +80,7 @@ public sealed class RunbookTests
         systemctl stop bleepstore
         mv data/root.key found.key
         rm -r data data.broken
+        find /mnt/backups/store -name '*.key' -delete
         @ operate/restore.md Restore without the root key
         snapshot=$(grep -oP '^snapshot \K\S+' <<< "$output")
         systemctl start bleepstore

@@ -150,7 +150,7 @@ public sealed class TierBackupTests
     {
         await using var site = await TieredSite.StartAsync();
         await site.Bucket.PutSamplesAsync("");
-        await site.Store.RunSuccessfullyAsync("backup", site.Backups);
+        await site.Store.RunSuccessfullyAsync("backup", site.Backups, "--with-root-key");
         await site.Bucket.TransitionAsync("");
         await site.Store.StopAsync();
         Directory.Delete(site.TierDirectory, recursive: true);

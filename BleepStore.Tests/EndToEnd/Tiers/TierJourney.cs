@@ -51,7 +51,7 @@ internal sealed class TierJourney(TestDeployment[] nodes, TierProvider provider)
         await WaitForTierAsync();
         await reader.ShouldBeIntactAsync();
         await RunAsync("check", "--deep", "--tiers");
-        await RunAsync("backup", backups.Join("store"));
+        await RunAsync("backup", backups.Join("store"), "--with-root-key");
 
         await RunAsync("tier", "recall", "cold");
         await reader.ShouldBeIntactAsync("STANDARD");

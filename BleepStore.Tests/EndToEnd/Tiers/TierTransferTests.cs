@@ -22,7 +22,7 @@ public sealed class TierTransferTests
     {
         await using var site = await TieredSite.StartAsync();
         await site.Bucket.PutSamplesAsync("");
-        await site.Store.RunSuccessfullyAsync("backup", site.Backups);
+        await site.Store.RunSuccessfullyAsync("backup", site.Backups, "--with-root-key");
         await site.Store.RunSuccessfullyAsync(
             "bucket",
             "quota",

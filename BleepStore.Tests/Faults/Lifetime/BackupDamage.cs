@@ -12,6 +12,7 @@ internal static class BackupDamage
                 .Select(folder => Path.Join(world.Store.Settings.BackupTarget, folder))
                 .Where(Directory.Exists)
                 .SelectMany(folder => Directory.GetFiles(folder, "*", SearchOption.AllDirectories))
+                .Where(file => Path.GetExtension(file) != ".key")
                 .Order(StringComparer.Ordinal),
         ];
 

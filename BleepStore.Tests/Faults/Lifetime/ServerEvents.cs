@@ -69,7 +69,7 @@ internal static class ServerEvents
         await world.MidwayAsync();
         await world.Store.StopAsync();
         world.Revoked.Add(world.Store.Settings.Root with { IsDeleted = true });
-        world.Store.Settings = world.Store.Settings with { RootSecret = world.NewName("the-root-secret-") };
+        world.Store.Settings = world.Store.Settings with { RootSecret = world.NewName("the-next-root-secret-") };
         await world.Store.StartAsync();
     }
 

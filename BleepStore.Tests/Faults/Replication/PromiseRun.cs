@@ -410,7 +410,7 @@ internal sealed class PromiseRun(PromiseSource source, PromiseDestination destin
         _trace.Add(
             _hasBackup
                 ? "restore: " + await source.RunAsync("restore", source.Backups, "--bucket", Bucket, "--overwrite")
-                : "backup: " + await source.RunAsync("backup", source.Backups)
+                : "backup: " + await source.RunAsync("backup", source.Backups, "--with-root-key")
         );
         _hasBackup = !_hasBackup;
         AllowOldVersions();

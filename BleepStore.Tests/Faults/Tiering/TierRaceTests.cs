@@ -277,7 +277,7 @@ public sealed class TierRaceTests : IAsyncDisposable
 
     private async Task BackUpAsync()
     {
-        await _site.RunAsync("backup", _site.PathOf("backups"));
+        await _site.RunAsync("backup", _site.PathOf("backups"), "--with-root-key");
         await _site.RunAsync("backup", "verify", _site.PathOf("backups"));
     }
 

@@ -134,7 +134,7 @@ public sealed class ProtectedKmsKeyTests : IAsyncDisposable
         vault.ConfigureKms(_store.Settings, "documents");
         await _store.StartAsync();
         (await TryPutAsync(Client, "documents/a", "s3/a")).ShouldBe(Ok);
-        await _store.RunSuccessfullyAsync("backup", _home.Join("backups"));
+        await _store.RunSuccessfullyAsync("backup", _home.Join("backups"), "--with-root-key");
 
         // The server remembers the denial, but the snapshot's key unwraps again.
         await _store.Server.Services.GetRequiredService<KeyServiceMonitor>().StopAsync(Token);

@@ -129,7 +129,8 @@ public sealed class RejectedRestoreTests : RestoreScenario
     {
         await Original.StartAsync();
         await PutEncryptedAsync("secret");
-        await BackUpAsync(Original, options);
+        var isProtected = !File.Exists(KeyOf(Original));
+        await (options is [] && !isProtected ? BackUpWithoutKeyAsync(Original) : BackUpAsync(Original, options));
     }
 
     private async Task<TestDeployment> InterruptPoolRestoreAsync()

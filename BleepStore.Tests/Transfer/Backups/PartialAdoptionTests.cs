@@ -64,7 +64,7 @@ public sealed class PartialAdoptionTests : RestoreScenario
 
         (await store.RunSuccessfullyAsync(Adopt)).ShouldMatch($"(?s)  snapshot {older}\n.*  metadata/{source}/");
 
-        var own = await BackUpAsync(store, "--keep", "1");
+        var own = await BackUpAsync(store, "--keep", "1", "--with-root-key");
         Snapshots.ShouldBe([newer, own]);
         Directory.Exists(Path.Join(Target, "metadata", source)).ShouldBeFalse();
     }
@@ -153,7 +153,7 @@ public sealed class PartialAdoptionTests : RestoreScenario
     {
         await PutEncryptedAsync("secret");
         await Original.StopAsync();
-        return await BackUpAsync(Original);
+        return await BackUpWithoutKeyAsync(Original);
     }
 
     private async Task<TestDeployment> RestoreWithoutKeyAsync()
@@ -188,9 +188,9 @@ public sealed class PartialAdoptionTests : RestoreScenario
     {
         await Original.StartAsync();
         await PutEncryptedAsync("secret");
-        var older = await BackUpAsync(Original);
+        var older = await BackUpWithoutKeyAsync(Original);
         await Original.PutAsync("plain", [1]);
-        var source = await BackUpAsync(Original);
+        var source = await BackUpWithoutKeyAsync(Original);
         await Original.DeleteAsync("secret");
         var newer = await BackUpAsync(Original);
         await Original.StopAsync();

@@ -133,7 +133,7 @@ public sealed class PartialRestoreTests : IAsyncDisposable
     {
         await Old.StartAsync();
         await PutAsync("a", Encrypt);
-        await Old.RunSuccessfullyAsync("backup", Target);
+        await RestoreScenario.BackUpWithoutKeyAsync(Old, Target);
         File.Copy(Path.Join(Old.Home, "root.key"), Path.Join(New.Home, "root.key"));
         Directory.Delete(Path.Join(Target, "snapshots"), recursive: true);
         Directory.Delete(Path.Join(Target, "copies", "snapshots"), recursive: true);
@@ -253,7 +253,7 @@ public sealed class PartialRestoreTests : IAsyncDisposable
         var older = await PutAsync("replaced");
         var newer = await PutAsync("replaced", Encrypt);
         await Old.RunSuccessfullyAsync("user", "key", "disable", "bob");
-        await Old.RunSuccessfullyAsync("backup", Target);
+        await RestoreScenario.BackUpWithoutKeyAsync(Old, Target);
         (await _restored.FailAsync("restore", Target, "--partial")).ShouldContain("--without-root-key");
 
         (await RestoreAsync("--without-root-key")).ShouldContain($"files/replaced version {newer}: not restored");
@@ -288,7 +288,7 @@ public sealed class PartialRestoreTests : IAsyncDisposable
         Configure(TieredBucket.TierSettings("local", ("root_dir", _original.TierDirectory)));
         await Old.StartAsync();
         await _original.Bucket.PutSamplesAsync("", TieredBucket.Infrequent);
-        await Old.RunSuccessfullyAsync("backup", Target);
+        await RestoreScenario.BackUpWithoutKeyAsync(Old, Target);
         await Old.StopAsync();
         var snapshot = Directory.GetFiles(Path.Join(Target, "snapshots")).Single();
         var ownerFile = Path.Join(_original.TierDirectory, "owner.json");

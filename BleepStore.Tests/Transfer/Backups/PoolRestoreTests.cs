@@ -65,7 +65,7 @@ public sealed class PoolRestoreTests : RestoreScenario
         Original.Settings["storage.min_free"] = "0";
         await Original.StartAsync();
         await PutEncryptedAsync("secret");
-        await BackUpAsync(Original);
+        await BackUpWithoutKeyAsync(Original);
         await TestTimeout.UntilAsync(
             () => Disks.Any(disk => Directory.Exists(Path.Join(disk, "metadata-snapshots"))),
             "a metadata snapshot"

@@ -36,6 +36,10 @@ public abstract class RestoreScenario : IAsyncLifetime
         GC.SuppressFinalize(this);
     }
 
+    /// <summary>Writes a snapshot whose objects need a root key that the default secret cannot seal.</summary>
+    internal static async Task BackUpWithoutKeyAsync(TestDeployment store, string target) =>
+        (await ExpectAsync(store, ExitCodes.Failure, "backup", target)).ShouldContain("objects need root key");
+
     private protected static string KeyOf(TestDeployment store) => Path.Join(store.Home, "root.key");
 
     private protected static async Task<string> ExpectAsync(
@@ -70,6 +74,13 @@ public abstract class RestoreScenario : IAsyncLifetime
     private protected async Task<string> BackUpAsync(TestDeployment store, params string[] options)
     {
         await store.RunSuccessfullyAsync(["backup", Target, .. options]);
+        return Snapshots[^1];
+    }
+
+    /// <summary>Returns the name of the new snapshot.</summary>
+    private protected async Task<string> BackUpWithoutKeyAsync(TestDeployment store)
+    {
+        await BackUpWithoutKeyAsync(store, Target);
         return Snapshots[^1];
     }
 

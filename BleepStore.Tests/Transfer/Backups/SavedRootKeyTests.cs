@@ -86,7 +86,7 @@ public sealed class SavedRootKeyTests : RestoreScenario
         Directory.CreateDirectory(host.Home);
         File.Copy(KeyOf(Original), KeyOf(host));
         await Original.RunSuccessfullyAsync("key", "rotate");
-        await BackUpAsync(Original);
+        await BackUpWithoutKeyAsync(Original);
         var needed = RootKey.Parse(await File.ReadAllTextAsync(KeyOf(Original), Token), "the test").Id;
         var retired = Path.GetFileName(Directory.GetFiles(Original.Home, "retired-*.key").Single());
 
@@ -130,6 +130,6 @@ public sealed class SavedRootKeyTests : RestoreScenario
     {
         await Original.StartAsync();
         await PutEncryptedAsync("secret");
-        await BackUpAsync(Original);
+        await BackUpWithoutKeyAsync(Original);
     }
 }

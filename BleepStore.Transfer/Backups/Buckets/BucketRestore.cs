@@ -104,7 +104,8 @@ internal sealed class BucketRestore(
             settings.AllowsPartial ? Replace : null,
             cancellationToken
         );
-        source = await source.WithRootKeyAsync(settings.RootKey, cancellationToken);
+        var rootKey = settings.RootKey ?? await keys.FindCarriedAsync(source, cancellationToken);
+        source = await source.WithRootKeyAsync(rootKey, cancellationToken);
         source = OmitUnsupportedCompression(source, report);
         await RequirePrefixAsync(source, manifest.Name, settings, cancellationToken);
 

@@ -1,4 +1,6 @@
+using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.KeyServices;
 using BleepStore.S3.Rules.Encryption;
@@ -8,8 +10,26 @@ using BleepStore.Transfer.Backups.Targets;
 namespace BleepStore.Transfer.Backups.Buckets;
 
 /// <summary>Makes sure that this store can decrypt a restored object.</summary>
-internal sealed class RestoreKeys(ObjectKeys keys, EncryptionSettings settings, RootKey rootKey)
+internal sealed class RestoreKeys(
+    ObjectKeys keys,
+    EncryptionSettings settings,
+    RootKey rootKey,
+    IMetadataStore metadata
+)
 {
+    /// <summary>Returns the snapshot's root key if it is not this store's, and the target carries it in a form that this store can open.</summary>
+    public async Task<RootKey?> FindCarriedAsync(SnapshotBucket source, CancellationToken cancellationToken)
+    {
+        if (source.Manifest.RootKeyId is not { } id || rootKey.Includes(id))
+        {
+            return null;
+        }
+
+        var root = await metadata.SearchCredentialsAsync(static key => key.IsStoreRoot, cancellationToken);
+        var secret = SnapshotRootKey.FindSecret(root, rootKey);
+        return await new CarriedKeys(source.Repository).FindAsync(id, secret, cancellationToken);
+    }
+
     /// <summary>
     /// Returns the encryption record to store. The record contains the object's data key in wrapped (encrypted) form. If this store's
     /// current keys cannot unwrap it, the data key is unwrapped with a key from the snapshot and rewrapped with this store's key.
@@ -120,7 +140,7 @@ internal sealed class RestoreKeys(ObjectKeys keys, EncryptionSettings settings, 
                 .Select(RootKey.FromService)
                 .Append(source.SavedKey)
                 .OfType<RootKey>()
-                .FirstOrDefault(root => root.IsWrappedByCurrentKey(key.WrappedKey.Span))
+                .FirstOrDefault(root => root.Includes(RootKey.IdOf(key.WrappedKey.Span)))
                 ?? (manifest.RootKey is { } hex ? RootKey.Parse(hex, "the snapshot") : rootKey);
             return sourceKey.Unwrap(key.WrappedKey.Span, StoreKeys.ContextOf(key.Id));
         }

@@ -208,6 +208,10 @@ volumeMounts:
 - name: BLEEPSTORE_ROOT_KEY
   valueFrom:
     secretKeyRef: {name: {{ $keys }}, key: root-key}
+{{- if not .Values.keys.existingSecret }}
+- name: BLEEPSTORE_ROOT_KEY_GENERATED
+  value: "true"
+{{- end }}
 {{- if eq .Values.mode "cluster" }}
 - name: BLEEPSTORE__CLUSTER__SECRET
   valueFrom:
