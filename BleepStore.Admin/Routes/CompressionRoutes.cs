@@ -36,7 +36,7 @@ internal sealed class CompressionRoutes(
 
     public static readonly AdminRoute<CompressionStatus> RunCompression = new(
         "POST /admin/buckets/{bucket}/compression/run",
-        "Compress or expand all versions now, and stream the progress. The last line has a value for finished."
+        "Compress or expand all versions now, and stream the progress. In the last line, the field 'finished' is set."
     )
     {
         IsStream = true,

@@ -45,7 +45,7 @@ internal sealed class ReplicationRoutes(
 
     public static readonly AdminRoute<ReplicationView> ResumeReplication = new(
         "POST /admin/replication/resume",
-        "Resume all destinations. Without destination, also declare that the store is not a copy."
+        "Resume all destinations. Unless the request names a destination, it also declares that the store is not a copy."
     )
     {
         Query = [Destination],
