@@ -128,7 +128,7 @@ internal static class ClusterAssessment
         + "Add the other nodes to the list and restart it.";
 
     private static string NoPeerWarning(string node) =>
-        $"The configuration of node {node} names no other node. If {node} loses its disks, it will start a separate, empty store. "
+        $"The configuration of node {node} names no other node. If {node} loses its disks, it may be unable to find the cluster. "
         + "Add the other nodes to its cluster.peers and restart it.";
 
     // After the set of disks changes, the pool checks where the shards (replicas or erasure-coded pieces) of every blob are stored. Until

@@ -6,6 +6,7 @@ using BleepStore.Cluster.Coordination;
 using BleepStore.Cluster.Disks;
 using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
+using BleepStore.Metadata.Etcd;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Planning;
@@ -57,6 +58,8 @@ internal sealed class ClusterNode : IAsyncDisposable
     }
 
     public string Id => _settings.Self.Id;
+
+    internal ReadConfirmation ReadConfirmation => _settings.ReadConfirmation;
 
     public HealthExchange Health { get; }
 

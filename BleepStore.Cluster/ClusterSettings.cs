@@ -56,6 +56,12 @@ public sealed record ClusterSettings
     /// <summary>Runs the node's periodic work, or null if nothing reads its status.</summary>
     internal JobRunner? Jobs { get; init; }
 
+    /// <summary>Called before a node without data or peers creates a cluster. It throws to prevent that.</summary>
+    internal Action? BeforeFoundingAlone { get; init; }
+
+    /// <summary>Shared by the node's etcd clients, and turned on once a member's version is known to need it.</summary>
+    internal ReadConfirmation ReadConfirmation { get; init; } = new();
+
     /// <summary>The address to listen on.</summary>
     public required string BindHost { get; init; }
 

@@ -150,6 +150,10 @@ internal sealed class RaftCoordinator : ICoordinator
             if (!isConverting && MustFindCluster(settings))
             {
                 await detector.WaitForFormerClusterAsync(cancellationToken);
+                if (settings.Discovery is null && MustFindCluster(settings))
+                {
+                    settings.BeforeFoundingAlone?.Invoke();
+                }
             }
 
             if (!isConverting)
@@ -413,7 +417,7 @@ internal sealed class RaftCoordinator : ICoordinator
             };
         etcd = membership is EtcdMembership own ? etcd with { GetEndpoints = own.GetVoters } : etcd;
         return ReplicatedRowStore.Open(
-            new EtcdLog(etcd, time),
+            new EtcdLog(etcd with { Confirmation = settings.ReadConfirmation }, time),
             replicas,
             settings.ReplicaDirectory,
             maxCommits,

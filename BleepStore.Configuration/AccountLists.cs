@@ -11,8 +11,8 @@ internal sealed record UndeclaredAccount(string Setting, string Name);
 /// <summary>Checks every list of accounts in the configuration. <see cref="AccountNames"/> gives their entries a meaning.</summary>
 internal static class AccountLists
 {
-    // Templates may generate an empty list, so each keeps its meaning. An empty list of a replication target means the root account.
-    private static readonly (string List, string Field, bool EmptyAdmitsAll)[] Lists =
+    // An empty list of a replication target means the root account, so it opens nothing.
+    private static readonly (string List, string Field, bool NeedsEntry)[] Lists =
     [
         ("encryption.kms.keys", "accounts", true),
         ("queue.targets", "accounts", true),
@@ -20,19 +20,22 @@ internal static class AccountLists
         ("limits.accounts", "id", false),
     ];
 
-    /// <summary>Warns about the empty lists that admit everyone, and returns the names that only the store can confirm.</summary>
+    /// <summary>Refuses the empty lists of keys and event targets, and returns the names that only the store can confirm.</summary>
     public static ImmutableArray<UndeclaredAccount> Check(BleepStoreOptions options, SettingReader settings)
     {
         var known = new Lazy<HashSet<string>>(() => ListKnownNames(options));
         var undeclared = ImmutableArray.CreateBuilder<UndeclaredAccount>();
-        foreach (var (list, field, emptyAdmitsAll) in Lists)
+        foreach (var (list, field, needsEntry) in Lists)
         {
             foreach (var key in settings.Entries(list).Select(entry => $"{entry}.{field}"))
             {
                 var names = settings.ValueOf(key).Split(',', StringSplitOptions.RemoveEmptyEntries);
-                if (emptyAdmitsAll && names.Length == 0)
+                if (needsEntry && names.Length == 0 && settings.FindListOrigin(key) is { } origin)
                 {
-                    settings.WarnIfEmpty(key, "is empty, which admits every account. List the accounts, or write '*'.");
+                    settings.AddRefusal(
+                        key,
+                        $"{key} ({origin}) is empty. List the accounts, as in 'accounts: [root]', or write \"accounts: ['*']\" for every account."
+                    );
                 }
 
                 undeclared.AddRange(

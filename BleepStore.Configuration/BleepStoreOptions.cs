@@ -94,13 +94,13 @@ internal sealed record BleepStoreOptions
     /// <summary>Warnings about accepted keys, such as keys that have no effect. They are printed at server startup and by <c>config check</c>.</summary>
     public ImmutableArray<string> KeyWarnings { get; init; } = [];
 
-    /// <summary>The <see cref="KeyWarnings"/> about a protection that is not in effect. The status repeats them.</summary>
-    public ImmutableArray<string> ProtectionWarnings { get; init; } = [];
-
     public ImmutableArray<UndeclaredAccount> UndeclaredAccounts { get; init; } = [];
 
     public string RootKeyPath =>
         Encryption.RootKeyFile ?? Path.Join(Path.GetDirectoryName(Path.GetFullPath(Metadata.SqlitePath)), "root.key");
+
+    /// <summary>Returns the source of a key's value, or null for a default.</summary>
+    public string? OriginOf(string key) => Effective.FirstOrDefault(setting => setting.Key == key)?.Origin;
 
     /// <summary>Returns <see cref="Effective"/> with the values that the <see cref="Secrets"/> have or will get without a restart.</summary>
     /// <param name="reread">False to use what the files held when they were last read.</param>

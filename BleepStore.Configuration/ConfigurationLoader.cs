@@ -215,11 +215,20 @@ internal static class ConfigurationLoader
         SkippedSettings.Reject(settings, environment);
         EmptyVariables.Reject(settings);
         ConfigurationValidator.Check(options, settings);
+        MissingSwitches.Check(options, settings);
         new SettingScopes(options, settings, environment).Check();
         MissingProtections.Check(options, settings, environment);
         var undeclared = AccountLists.Check(options, settings);
-        ImmutableArray<string> warnings = [.. UnknownVariables.Warnings(environment, settings.Known)];
-        return settings.Errors.Count == 0
+        var variables = UnknownVariables.Find(environment, settings).ToLookup(remark => remark.IsRefusal, remark => remark.Text);
+        ImmutableArray<string> warnings = [.. variables[false]];
+
+        // After an error, a key may only seem to have no effect. A mistaken variable may be the error's cause.
+        ImmutableArray<string> errors =
+        [
+            .. settings.Errors.Count > 0 ? settings.Errors : settings.Refusals,
+            .. variables[true],
+        ];
+        return errors.IsEmpty
             ? options with
             {
                 Effective = settings.Effective,
@@ -227,10 +236,9 @@ internal static class ConfigurationLoader
                 Secrets = settings.Secrets,
                 Warnings = warnings,
                 KeyWarnings = settings.Warnings,
-                ProtectionWarnings = settings.ProtectionWarnings,
                 UndeclaredAccounts = undeclared,
             }
-            : throw new ConfigurationException([.. settings.Errors, .. warnings])
+            : throw new ConfigurationException([.. errors, .. warnings])
             {
                 MissingSettings = settings.MissingSettings,
             };

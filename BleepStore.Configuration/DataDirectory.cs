@@ -38,6 +38,12 @@ internal sealed class DataDirectory
     /// <summary>True if the server runs on a developer's computer, through <c>dotnet run</c> or an AppHost.</summary>
     public bool IsInCheckout => _checkout is not null;
 
+    /// <summary>True if the metadata database exists at its default path.</summary>
+    public bool HasMetadata => File.Exists(Path.Join(_path, DatabaseName));
+
+    /// <summary>True if the directory for object data exists at its default path.</summary>
+    public bool HasObjects => Directory.Exists(Path.Join(_path, ObjectsName));
+
     private bool IsSet => _settings.OriginOf(Key) is not null;
 
     /// <summary>Returns the path of the SQLite metadata database.</summary>

@@ -5,7 +5,7 @@ using BleepStore.Storage.CloudCredentials;
 
 namespace BleepStore.Configuration;
 
-/// <summary>Warns where an empty value, or the side effect of another setting, leaves a protection off that the operator may expect (ADR 106).</summary>
+/// <summary>Refuses a configuration in which an empty value, or the side effect of another setting, leaves a protection off (ADR 106).</summary>
 internal static class MissingProtections
 {
     // The keys and sections whose default protects less than another value can.
@@ -86,21 +86,12 @@ internal static class MissingProtections
             var isMissing = IsProtective(key) && IsInUse(key, settings) && !HasValue(key, settings) && !isReplaced;
             if (isMissing || FallsBackToAllInterfaces(key, settings))
             {
-                var warning =
-                    $"{key} is not set, because the variable {variable} is empty. Set the variable, or remove it.";
-                settings.AddWarning(key, warning, isProtective: true);
+                settings.AddRefusal(
+                    key,
+                    $"{key} is not set, because the variable {variable} is empty. Give the variable a value, or remove it. "
+                        + "In the configuration file, ${NAME:-} marks an optional variable."
+                );
             }
-        }
-
-        if (
-            options.Server is { Compatibility: Compatibility.Minio, CorsDefaultOrigins.IsEmpty: true }
-            && !options.Auth.HasWellKnownSecret
-        )
-        {
-            settings.WarnIfEmpty(
-                "server.cors_default_origins",
-                "is empty, which allows every origin in MinIO mode. List the origins, or write '*'."
-            );
         }
 
         CheckListenUrl(options, settings, environment);
@@ -111,17 +102,15 @@ internal static class MissingProtections
         {
             settings.Warn(
                 "logging.level",
-                "also turns off the access log and its records of deletions. Set logging.access_log to true to keep them, or to false.",
-                isProtective: true
+                "also turns off the access log and its records of deletions. Set logging.access_log to true to keep them, or to false."
             );
         }
 
         if (options.Server.AdminToken is { } token && token == options.Observability.MetricsToken.Value)
         {
-            settings.Warn(
+            settings.Refuse(
                 "observability.metrics_token",
-                "is the same as server.admin_token, so it also opens the admin API. Give it another value.",
-                isProtective: true
+                "is the same as server.admin_token, so it also opens the admin API. Give it another value."
             );
         }
     }
@@ -132,7 +121,9 @@ internal static class MissingProtections
         IReadOnlyDictionary<string, string> environment
     )
     {
-        foreach (var name in environment.Where(variable => variable.Value.Length == 0).Select(variable => variable.Key))
+        var empty = environment.Where(variable => variable.Value.Length == 0).Select(variable => variable.Key);
+        var hidden = environment.FindVariable(EnvironmentSettings.HiddenVariable)?.Split(',') ?? [];
+        foreach (var name in empty.Except(hidden, StringComparer.OrdinalIgnoreCase))
         {
             if (FindKey(name, options, settings) is { } key)
             {
@@ -163,6 +154,7 @@ internal static class MissingProtections
         variable switch
         {
             MinioSettings.OriginsVariable => "server.cors_default_origins",
+            MinioSettings.AutoEncryptionVariable => "encryption.default",
             "MINIO_BROWSER" => "console.enabled",
             "MINIO_IDENTITY_LDAP_GROUP_SEARCH_BASE_DN" => "auth.ldap.group_base_dn",
             "MINIO_IDENTITY_LDAP_GROUP_SEARCH_FILTER" => "auth.ldap.group_filter",
@@ -247,9 +239,10 @@ internal static class MissingProtections
 
         if (environment[Variable].Contains("https://", StringComparison.OrdinalIgnoreCase))
         {
-            var warning =
-                $"{Variable} names an https:// URL, but the server uses plain HTTP. Set server.tls.cert and server.tls.key.";
-            settings.AddWarning(Variable, warning, isProtective: true);
+            settings.AddRefusal(
+                Variable,
+                $"{Variable} names an https:// URL, but the server would use plain HTTP. Set server.tls.cert and server.tls.key, or name only an http:// URL."
+            );
         }
     }
 }

@@ -6,8 +6,8 @@ using BleepStore.Storage.Gateways;
 namespace BleepStore.Configuration;
 
 /// <summary>
-/// Declares when each setting takes effect (ADR 106). A key can be in several scopes, and its first obstacle becomes its warning. A test fails
-/// for a key that is in none.
+/// Declares when each setting takes effect (ADR 106). A key can be in several scopes, and its first obstacle becomes its warning or, in a
+/// protective scope, stops the server. A test fails for a key that is in none.
 /// </summary>
 internal sealed class SettingScopes(
     BleepStoreOptions options,
@@ -16,6 +16,7 @@ internal sealed class SettingScopes(
 )
 {
     private const string NoProject = "the bucket name identifies the bucket in any project";
+    private const string UseHttps = "Write an https:// URL there";
 
     public IEnumerable<SettingScope> All =>
         [
@@ -32,7 +33,7 @@ internal sealed class SettingScopes(
 
     private string? WithoutTiers => If(options.Tiers.IsEmpty, "storage.tiers is empty");
 
-    /// <summary>Warns about each key that is set and has no effect.</summary>
+    /// <summary>Warns about or refuses each key that is set and has no effect.</summary>
     public void Check()
     {
         foreach (var scope in All)
@@ -51,10 +52,11 @@ internal sealed class SettingScopes(
             HasSwitch = true,
         };
 
-    private static SettingScope Protective(string key, string? obstacle) => Protective(key, _ => obstacle);
+    private static SettingScope Protective(string key, string? obstacle, string remedy) =>
+        Protective(key, _ => obstacle, remedy);
 
-    private static SettingScope Protective(string key, Func<string, string?> findObstacle) =>
-        new(key, findObstacle) { IsProtective = true };
+    private static SettingScope Protective(string key, Func<string, string?> findObstacle, string remedy) =>
+        new(key, findObstacle) { Remedy = remedy };
 
     /// <summary>Declares keys of a section, separated by spaces, that have the same obstacle.</summary>
     private static IEnumerable<SettingScope> Each(string section, string names, string? obstacle) =>
@@ -110,7 +112,8 @@ internal sealed class SettingScopes(
             .. Always("auth.oidc", "providers trusted_hosts key_roles"),
             Unless("auth.oidc.key_lifetime", If(IsEmpty("auth.oidc.key_roles"), "auth.oidc.key_roles is empty")),
             Unless("auth.ldap", If(ldap is null, "auth.ldap.servers is not set")),
-            Protective("auth.ldap.ca_file", withoutTls ?? unverified),
+            Protective("auth.ldap.ca_file", withoutTls, "Write 'auth.ldap.start_tls: true'"),
+            Protective("auth.ldap.ca_file", unverified, "Write 'auth.ldap.verify_certificate: true'"),
         ];
     }
 
@@ -145,17 +148,20 @@ internal sealed class SettingScopes(
     private IEnumerable<SettingScope> ListEtcd(string section)
     {
         var withoutEndpoints = If(IsEmpty(section + ".endpoints"), $"{section}.endpoints is not set");
-        var withoutTls = withoutEndpoints ?? FindPlainHttp(section + ".endpoints");
+        var withoutTls = FindPlainHttp(section + ".endpoints");
         var withoutCertificate = If(IsEmpty(section + ".cert_file"), $"{section}.cert_file is not set");
         var withoutUser = If(IsEmpty(section + ".username"), $"{section}.username is not set");
+        string[] credentials = ["password", "ca_file", "cert_file", "key_file"];
         return
         [
             .. Always(section, "endpoints"),
             .. Each(section, "prefix username", withoutEndpoints),
-            Protective(section + ".password", withoutEndpoints ?? withoutUser),
-            Protective(section + ".ca_file", withoutTls),
-            Protective(section + ".cert_file", withoutTls),
-            Protective(section + ".key_file", withoutTls ?? withoutCertificate),
+            .. credentials.Select(name => Protective($"{section}.{name}", withoutEndpoints, $"Set {section}.endpoints")),
+            Protective(section + ".password", withoutUser, $"Write '{section}.username: NAME'"),
+            Protective(section + ".ca_file", withoutTls, UseHttps),
+            Protective(section + ".cert_file", withoutTls, UseHttps),
+            Protective(section + ".key_file", withoutTls, UseHttps),
+            Protective(section + ".key_file", withoutCertificate, $"Write '{section}.cert_file: PATH'"),
         ];
     }
 
@@ -165,7 +171,7 @@ internal sealed class SettingScopes(
         var usesEndpoint = !hasConnectionString || options.Metadata.Cosmos.ManagedIdentityEndpoint is not null;
         return
         [
-            .. Always("metadata", "engine"),
+            .. Always("metadata", "engine allow_network_file_system"),
             Unless("metadata.raft", "the cluster section configures replication"),
             .. NamesOf<MetadataEngine>().Select(engine => Unless($"metadata.{engine}", FindEngineObstacle(engine))),
             Unless("metadata.local.compact_on_startup", "the journal is always compacted at startup"),
@@ -206,7 +212,7 @@ internal sealed class SettingScopes(
                 "disk_timeout repair_rate direct_writes metadata_snapshot_interval metadata_log metadata_log_disks",
                 If(storage.Backend != StorageBackend.Local, otherBackend)
             ),
-            Protective("storage.metadata_log", If(storage.HasMetadataLog, withoutSnapshots)),
+            Protective("storage.metadata_log", If(storage.HasMetadataLog, withoutSnapshots), "Write 'storage.metadata_snapshot_interval: 30d'"),
             Unless(
                 "storage.metadata_log_disks",
                 withoutSnapshots ?? If(!storage.HasMetadataLog, "storage.metadata_log is false")
@@ -243,16 +249,14 @@ internal sealed class SettingScopes(
             .. Always("encryption", "default allow_customer_keys_over_http root_key_service kms.keys"),
             Protective(
                 "encryption.root_key_file",
-                If(
-                    environment.FindVariable(Variable) is not null,
-                    $"{Variable} is set. Save that variable's key, which the store and its backups need"
-                )
+                If(environment.FindVariable(Variable) is not null, $"{Variable} is set"),
+                "The store and its backups need the variable's key. Put that key in the file and unset the variable"
             ),
             Unless("encryption.kms.max_outage", If(!hasService, "no entry of encryption.kms.keys has a key service")),
             .. protectors
                 .SelectMany(section => (string[])[section, section + ".previous"])
                 .Select(section =>
-                    Protective(section + ".vault.ca_file", key => FindPlainHttp(ParentOf(key) + ".address"))
+                    Protective(section + ".vault.ca_file", key => FindPlainHttp(ParentOf(key) + ".address"), UseHttps)
                 ),
         ];
     }
@@ -293,7 +297,7 @@ internal sealed class SettingScopes(
         return
         [
             .. Always("backup", "target use_managed_identity"),
-            Protective("backup.interval", If(backup.Interval > TimeSpan.Zero && !backup.IsScheduled, cause)),
+            Protective("backup.interval", If(backup.Interval > TimeSpan.Zero && !backup.IsScheduled, cause), "Write 'backup.target: PATH'"),
             Unless("backup.keep", If(backup.Keep > 0, unscheduled)),
             Unless("backup.rate", If(backup.Rate > 0, unscheduled)),
             Section("lifecycle", If(!options.Lifecycle.IsEnabled, "lifecycle.enabled is false")),
@@ -301,8 +305,7 @@ internal sealed class SettingScopes(
             .. Always("scrub", "interval rate"),
             Unless("scrub.tiers", If(options.Scrub.ReadsTiers, WithoutTiers)),
             .. Always("replication", "rate targets"),
-            // The status reports this from the stored targets, which include those of the admin API.
-            new("replication.targets.*.ca_certificate", key => FindPlainHttp(ParentOf(key) + ".url")),
+            Protective("replication.targets.*.ca_certificate", key => FindPlainHttp(ParentOf(key) + ".url"), UseHttps),
         ];
     }
 

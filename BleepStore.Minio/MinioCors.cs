@@ -9,7 +9,7 @@ internal static class MinioCors
     public static DefaultOrigins CreateDefaults(MinioOptions options)
     {
         var origins = options.S3.CorsDefaultOrigins;
-        if (origins.IsEmpty && !options.HasWellKnownSecret)
+        if (origins.IsEmpty && !options.HasOriginList && !options.HasWellKnownSecret)
         {
             origins = ["*"];
         }

@@ -17,18 +17,9 @@ internal sealed record MinioOptions(
     bool HasWellKnownSecret
 )
 {
-    public PublicAcls PublicAcls { get; init; }
-}
+    /// <summary>True if public ACLs have no effect, as on MinIO.</summary>
+    public bool IgnoresPublicAcls { get; init; }
 
-/// <summary>Whether an ACL can make data public.</summary>
-internal enum PublicAcls
-{
-    /// <summary>As on MinIO, public ACLs have no effect.</summary>
-    Ignored,
-
-    /// <summary>The operator turned public ACLs on.</summary>
-    Honored,
-
-    /// <summary>The store may already rely on public ACLs, and the operator has not made a choice.</summary>
-    HonoredByDefault,
+    /// <summary>True if the operator has listed the default origins. An empty list allows none.</summary>
+    public bool HasOriginList { get; init; }
 }

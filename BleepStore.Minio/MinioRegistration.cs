@@ -62,17 +62,12 @@ internal static class MinioRegistration
         services.AddSingleton(
             new S3RequestParser(options.S3.Domains, options.S3.WebsiteDomains)
             {
-                Dialect = new S3Dialect(IsMinio: true, IgnoresPublicAcls: options.PublicAcls == PublicAcls.Ignored),
+                Dialect = new S3Dialect(IsMinio: true, IgnoresPublicAcls: options.IgnoresPublicAcls),
             }
         );
         services.AddSingleton<IRequestAdapter, MinioRequestAdapter>();
         services.AddSingleton<VersionPurger>();
         services.AddSingleton<WatchPermissions>();
-        if (options.PublicAcls == PublicAcls.HonoredByDefault)
-        {
-            services.AddHostedService<PublicAclWarning>();
-        }
-
         services.AddSingleton(new AclSettings(BucketOwnerOwnsObjects: true));
         services.AddSingleton<IListingExtension, ListingMetadata>();
         services.AddSingleton<IConfigurationParser<LifecycleConfiguration>, MinioLifecycleParser>();

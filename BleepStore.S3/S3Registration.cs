@@ -179,7 +179,8 @@ internal static class S3Registration
         });
         services.AddSingleton(provider => new TargetAccess(
             provider.GetRequiredService<DeliverySettings>(),
-            provider.GetRequiredService<AccountNames>().Matches
+            provider.GetRequiredService<AccountNames>().Matches,
+            provider.GetRequiredService<AccountNames>().RootId
         ));
         services.AddSingleton<EventIntents>();
         services.AddSingleton(provider => new WriteQueueSettings(

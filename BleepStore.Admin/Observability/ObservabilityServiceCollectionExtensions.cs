@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using BleepStore.Admin.Observability.Health;
 using BleepStore.Admin.Observability.Metrics;
 using BleepStore.Common;
@@ -34,6 +35,9 @@ internal sealed record ObservabilitySettings(
 
     /// <summary><c>observability.metrics_token</c>; null for none.</summary>
     public RotatingSecret? MetricsToken { get; init; }
+
+    /// <summary><c>server.domains</c>.</summary>
+    public ImmutableArray<string> Domains { get; init; } = [];
 }
 
 /// <summary>Registers metrics, access logging, health checks and the OpenAPI document.</summary>
@@ -60,6 +64,9 @@ internal static class ObservabilityServiceCollectionExtensions
                     [.. tokens.OfType<RotatingSecret>()],
                     ShowsNames: settings.UsageSeries > 0
                 )
+                {
+                    Domains = settings.Domains,
+                }
             );
         }
 

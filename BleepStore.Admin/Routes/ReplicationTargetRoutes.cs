@@ -67,7 +67,7 @@ internal sealed class ReplicationTargetRoutes(
             RecheckSeconds = sent.RecheckSeconds ?? RemoteTarget.DefaultRecheckSeconds,
             CaCertificate = sent.CaCertificate,
         };
-        if (target.FindProblem() is { } invalid)
+        if ((target.FindProblem() ?? target.FindUnusedCertificate()) is { } invalid)
         {
             return AdminResponse.BadRequest(invalid);
         }

@@ -38,9 +38,7 @@ internal static class StatusRegistration
         services.AddSingleton<IFindingSource, ScrubCoverage>();
         services.AddSingleton<IFindingSource, MissingEventTargets>();
         services.AddSingleton<IFindingSource, ThrottlingFindings>();
-        services.AddSingleton<SettingFindings>();
-        services.AddSingleton<IFindingSource>(provider => provider.GetRequiredService<SettingFindings>());
-        services.AddHostedService(provider => provider.GetRequiredService<SettingFindings>());
+        services.AddHostedService<UnknownAccountWarning>();
         services.AddHostedService<CaBundleWarning>();
         if (store is not { Cluster: null, Metadata.IsShared: true })
         {

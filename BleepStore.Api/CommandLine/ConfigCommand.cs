@@ -14,7 +14,7 @@ using BleepStore.Provisioning.Store;
 
 namespace BleepStore.Api.CommandLine;
 
-/// <summary>The <c>config check</c> command, which validates a server's configuration without opening the store.</summary>
+/// <summary>The <c>config check</c> command, which validates a server's configuration without starting it.</summary>
 internal sealed class ConfigCommand(CommandBuilder cli)
 {
     private readonly ServeOptions _serve = new();
@@ -24,9 +24,9 @@ internal sealed class ConfigCommand(CommandBuilder cli)
     {
         var check = cli.Create(
             "check",
-            "Validate the configuration and print the effective settings, without secrets. Does not open the store. Exits 2 if the configuration is invalid.",
+            "Validate the configuration and print the effective settings, without secrets. On a terminal, omits the defaults. Exits 2 if the configuration is invalid.",
             [.. _serve.All.Where(option => option.Name != "--ready-file"), _json],
-            (parsed, _) => PrintAsync(Check(_serve.Read(parsed, cli.Environment)), parsed.GetValue(_json))
+            async (parsed, token) => await PrintAsync(await CheckAsync(_serve.Read(parsed, cli.Environment), token), parsed.GetValue(_json))
         );
         _serve.AddDirectoryArgument(check);
         return new Command("config", "Check, apply and export the configuration.")
@@ -38,7 +38,7 @@ internal sealed class ConfigCommand(CommandBuilder cli)
         };
     }
 
-    private static ConfigCheckResult Check(ServeArguments arguments)
+    private static async Task<ConfigCheckResult> CheckAsync(ServeArguments arguments, CancellationToken cancellationToken)
     {
         try
         {
@@ -47,6 +47,7 @@ internal sealed class ConfigCommand(CommandBuilder cli)
             Listeners.Check(options.Server);
             RequireDirectory(options.Metadata.Directory);
             RequireDirectory(options.Storage.Directory);
+            var skipped = await StoredSettingsCheck.RunAsync(options, arguments.Environment, cancellationToken);
             return new ConfigCheckResult(
                 Valid: true,
                 Errors: [],
@@ -60,7 +61,10 @@ internal sealed class ConfigCommand(CommandBuilder cli)
                     ),
                 ],
                 SettingsView.Of(options).Settings
-            );
+            )
+            {
+                Unchecked = [.. skipped],
+            };
         }
         catch (Exception e) when (e is ConfigurationException or CommandException)
         {
@@ -117,10 +121,18 @@ internal sealed class ConfigCommand(CommandBuilder cli)
         }
         else
         {
-            foreach (var (key, setting) in result.Settings.OrderBy(setting => setting.Key, StringComparer.Ordinal))
+            var shown = result.Settings.Where(setting => !cli.PrintsToTerminal || setting.Value.Source != "default");
+            foreach (var (key, setting) in shown.OrderBy(setting => setting.Key, StringComparer.Ordinal))
             {
                 await cli.Output.WriteLineAsync(
                     $"{ToSingleLine(key)} = {ToSingleLine(setting.Value)} ({setting.Source})"
+                );
+            }
+
+            if (!result.Unchecked.IsEmpty)
+            {
+                await cli.Output.WriteLineAsync(
+                    $"Not checked, because this command reads only a stopped store on local disks: {string.Join("; ", result.Unchecked)}."
                 );
             }
 

@@ -141,6 +141,7 @@ internal sealed class DevCommand(CommandBuilder cli)
             ["BLEEPSTORE__CLUSTER__NODE_ID"] = Name(node),
             ["BLEEPSTORE__CLUSTER__SECRET"] = secret,
             ["BLEEPSTORE__CLUSTER__BIND_ADDR"] = "127.0.0.1",
+            [EnvironmentSettings.NewClusterVariable] = "true",
         };
         if (postgres is not null)
         {

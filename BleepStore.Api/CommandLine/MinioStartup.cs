@@ -27,7 +27,7 @@ internal static class MinioStartup
                 );
             }
         }
-        else if (options.Server.CorsDefaultOrigins.IsEmpty && options.Auth.HasWellKnownSecret)
+        else if (!options.Server.HasCorsDefaultOrigins && options.Auth.HasWellKnownSecret)
         {
             warnings.Add(
                 "the configuration has a well-known default secret, so cross-origin requests from browsers are not allowed by default. "

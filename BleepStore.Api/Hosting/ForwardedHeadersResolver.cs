@@ -84,7 +84,8 @@ internal sealed partial class ForwardedHeadersResolver(
         context.Connection.RemotePort = 0;
         request.Scheme = scheme;
         request.Headers.Host = host;
-        context.Features.Set(new ForwardedFeature(GetAlternateHosts(host, received, forwarded, port)));
+        var alternates = GetAlternateHosts(host, received, forwarded, port);
+        context.Features.Set(new ForwardedFeature(alternates, NamesClient: chain.Addresses.Length > 0, HasUntrustedHop: hops < chain.Addresses.Length));
     }
 
     // Returns other Host values that the client may have signed. A proxy may have stripped the port or substituted its own host name.

@@ -42,12 +42,8 @@ internal static class LibrarySettings
             options.Auth.HasWellKnownSecret
         )
         {
-            PublicAcls = options.Server.PublicAcls switch
-            {
-                PublicAclSetting.Ignore => PublicAcls.Ignored,
-                PublicAclSetting.Honor => PublicAcls.Honored,
-                _ => store.IgnoresPublicAclsByDefault ? PublicAcls.Ignored : PublicAcls.HonoredByDefault,
-            },
+            IgnoresPublicAcls = options.Server.PublicAcls != PublicAclSetting.Honor,
+            HasOriginList = options.Server.HasCorsDefaultOrigins,
         };
 
     public static MaintenanceSettings ForMaintenance(BleepStoreOptions options, OpenedStore store) =>
@@ -108,6 +104,7 @@ internal static class LibrarySettings
             options.Server.Region
         )
         {
+            Domains = options.Server.Domains,
             MetricsToken = options.Observability.MetricsToken,
             UsageSeries = options.Observability.UsageSeries,
         };

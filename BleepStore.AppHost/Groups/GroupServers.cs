@@ -32,12 +32,17 @@ internal static class GroupServers
                 "Groups",
                 "no-settings.yaml"
             );
-            foreach (var name in Environment.GetEnvironmentVariables().Keys.Cast<string>())
-            {
-                // The server treats an empty variable as unset.
-                if (StartsWithAny(name, ServerSettings) && !IsInherited(name, server.Resource))
-                    variables.TryAdd(name, "");
-            }
+            var hidden = Environment
+                .GetEnvironmentVariables()
+                .Keys.Cast<string>()
+                .Where(name => StartsWithAny(name, ServerSettings) && !IsInherited(name, server.Resource))
+                .ToList();
+            foreach (var name in hidden)
+                variables.TryAdd(name, "");
+
+            // Aspire cannot remove an inherited variable, and the server takes an empty protective one for a mistake unless it is listed here.
+            if (hidden.Count > 0)
+                variables["BLEEPSTORE_HIDDEN_VARIABLES"] = string.Join(',', hidden);
         });
 
     /// <summary>

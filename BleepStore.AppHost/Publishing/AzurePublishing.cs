@@ -113,6 +113,8 @@ internal static class AzurePublishing
             .WithSetting("server.host", "0.0.0.0")
             .WithSetting("server.admin_host", "0.0.0.0")
             .WithSetting("data", "/app/data")
+            // The volume is an Azure Files share.
+            .WithSetting("metadata.allow_network_file_system", "true")
             .PublishAsDockerFile(container =>
                 container
                     .WithDockerfile("Publishing", "single-volume.Dockerfile")

@@ -9,4 +9,8 @@ internal sealed record ConfigCheckResult(
     ImmutableArray<string> Errors,
     ImmutableArray<string> Warnings,
     Dictionary<string, SettingView> Settings
-);
+)
+{
+    /// <summary>The checks that need the store, which could not be read.</summary>
+    public ImmutableArray<string> Unchecked { get; init; } = [];
+}

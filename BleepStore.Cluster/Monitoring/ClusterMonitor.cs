@@ -78,6 +78,7 @@ internal sealed partial class ClusterMonitor(ClusterNode node, JobRunner jobs, I
         // The warning disappears while the affected members are unreachable, so compare it with the last one that was logged.
         if (status.EtcdWarning is { } warning && warning != _loggedEtcdWarning)
         {
+            node.ReadConfirmation.Require();
             _loggedEtcdWarning = warning;
             Log.UnsafeEtcd(logger, warning);
         }

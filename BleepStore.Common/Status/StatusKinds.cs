@@ -218,11 +218,6 @@ internal static class StatusKinds
         Warning,
         Read("Finish the rollout, so that every server has the same values.", "docs/reference/status.md#health-checks")
     );
-    public static readonly StatusKind SettingIneffective = Define(
-        "setting_ineffective",
-        Warning,
-        Read("Correct the setting, or remove it.", "docs/reference/configuration.md#settings-without-effect")
-    );
     public static readonly StatusKind DeclarationsDeferred = Define(
         "declarations_deferred",
         Error,

@@ -220,6 +220,13 @@ internal sealed class DeclaredBucketReader(
 
         if (settings.FindEmptyVariable($"{entry}.{setting}") is { } variable)
         {
+            // Without these rules, copies or events would be missing. Without the others, less is deleted or allowed.
+            if (setting is "replication" or "notifications")
+            {
+                Reject(setting, $"cannot be applied, because {EmptyVariables.Explain(variable)}.");
+                return false;
+            }
+
             _skipped.Add(KeyValuePair.Create(setting, EmptyVariables.Explain(variable)));
             settings.Warn($"{entry}.{setting}", $"is skipped, because {EmptyVariables.Explain(variable)}.");
             return false;

@@ -34,7 +34,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     private readonly List<EffectiveSetting> _effective = [];
     private readonly SettingTree _tree = new(configuration);
     private string? _assumedTrue;
-    private readonly SortedDictionary<string, (string Text, bool IsProtective)> _warnings = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, (string Text, bool IsRefusal)> _remarks = new(StringComparer.Ordinal);
 
     /// <summary>False for settings that a client has sent, which must not make the server read its own files.</summary>
     public bool AllowsFiles { get; init; } = true;
@@ -58,12 +58,13 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     /// <summary>The policies read so far.</summary>
     public PolicyTracker Policies => field ??= new(this);
 
-    /// <summary>The first warning about each key, in key order.</summary>
-    public ImmutableArray<string> Warnings => [.. _warnings.Values.Select(warning => warning.Text)];
+    /// <summary>The warnings, in key order. Only a key's first warning or refusal counts.</summary>
+    public ImmutableArray<string> Warnings =>
+        [.. _remarks.Values.Where(remark => !remark.IsRefusal).Select(remark => remark.Text)];
 
-    /// <summary>The <see cref="Warnings"/> about a protection that is not in effect.</summary>
-    public ImmutableArray<string> ProtectionWarnings =>
-        [.. _warnings.Values.Where(warning => warning.IsProtective).Select(warning => warning.Text)];
+    /// <summary>The valid settings that would leave a protection off. Unlike <see cref="Errors"/>, they depend on the whole configuration.</summary>
+    public ImmutableArray<string> Refusals =>
+        [.. _remarks.Values.Where(remark => remark.IsRefusal).Select(remark => remark.Text)];
 
     /// <summary>Returns a key's value, or <paramref name="fallback"/> if it is missing or invalid.</summary>
     /// <param name="isSecret">
@@ -323,46 +324,44 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
         return _tree.ChildrenOf(PathOf(key)).Count > 0;
     }
 
-    /// <summary>Records a startup warning for each key that is set at or below the given one. A list counts as one key.</summary>
+    /// <summary>Returns the keys that the operator has set at or below the given one, with their sources. A list counts as one key.</summary>
+    public IEnumerable<(string Key, string? Origin, bool IsBlank)> ListSet(string key) =>
+        from leaf in _tree.Leaves
+        where leaf.StartsWith(key, StringComparison.Ordinal) && leaf[key.Length..] is "" or SecretFile.Suffix or ['.', ..]
+        let origin = OriginOf(leaf)
+        where origin != MinioSettings.DefaultOrigin && !EnvironmentSettings.IsDefault(origin)
+        let below = leaf[key.Length..].Split('.').TakeWhile(part => !int.TryParse(part, out _))
+        select (key + string.Join('.', below), origin, configuration[PathOf(leaf)] is "");
+
+    /// <summary>Records a startup warning for each key that is set at or below the given one.</summary>
     /// <param name="text">The rest of the sentence that begins with the key.</param>
-    public void Warn(string key, string text, bool isProtective = false)
+    public void Warn(string key, string text)
     {
-        foreach (
-            var leaf in _tree.Leaves.Where(leaf =>
-                leaf.StartsWith(key, StringComparison.Ordinal)
-                && leaf[key.Length..] is "" or SecretFile.Suffix or ['.', ..]
-            )
-        )
+        foreach (var (name, origin, _) in ListSet(key))
         {
-            if (
-                OriginOf(leaf) is var origin and not MinioSettings.DefaultOrigin
-                && !EnvironmentSettings.IsDefault(origin)
-            )
-            {
-                var name =
-                    key + string.Join('.', leaf[key.Length..].Split('.').TakeWhile(part => !int.TryParse(part, out _)));
-                AddWarning(name, $"{name} ({origin}) {text}", isProtective);
-            }
+            _remarks.TryAdd(name, ($"{name} ({origin}) {text}".ReplaceLineEndings(" "), IsRefusal: false));
         }
     }
 
     /// <summary>Warns about each key that is set at or below the given one.</summary>
     /// <param name="reason">Completes the sentence "has no effect, because …".</param>
-    public void WarnUnused(string key, string reason, bool isProtective = false) =>
-        Warn(key, $"has no effect, because {reason}.", isProtective);
+    public void WarnUnused(string key, string reason) => Warn(key, $"has no effect, because {reason}.");
 
-    /// <summary>Warns about a list without entries that a source names, as opposed to one that is omitted.</summary>
-    public void WarnIfEmpty(string key, string text)
+    /// <summary>Like <see cref="Warn"/>, but records a refusal for each key that has a value.</summary>
+    public void Refuse(string key, string text)
     {
-        if ((FindOriginBelow(key) ?? _tree.FindEmptyKey(PathOf(key))) is { } origin)
+        foreach (var (name, origin, _) in ListSet(key).Where(set => !set.IsBlank))
         {
-            AddWarning(key, $"{key} ({origin}) {text}", isProtective: true);
+            AddRefusal(name, $"{name} ({origin}) {text}");
         }
     }
 
-    /// <summary>Records a warning that already names its key, unless that key has one.</summary>
-    public void AddWarning(string key, string line, bool isProtective) =>
-        _warnings.TryAdd(key, (line.ReplaceLineEndings(" "), isProtective));
+    /// <summary>Records a refusal that already names its key.</summary>
+    public void AddRefusal(string key, string line) =>
+        _remarks.TryAdd(key, (line.ReplaceLineEndings(" "), IsRefusal: true));
+
+    /// <summary>Returns the source that names a list, even without entries, or null if the list is omitted.</summary>
+    public string? FindListOrigin(string key) => FindOriginBelow(key) ?? _tree.FindEmptyKey(PathOf(key));
 
     /// <summary>Removes a key's default from <see cref="Effective"/>, because other settings override it.</summary>
     public void OmitDefault(string key) =>

@@ -7,20 +7,29 @@ namespace BleepStore.Configuration.Reading;
 /// </param>
 internal sealed record SettingScope(string Key, Func<string, string?> FindObstacle)
 {
-    /// <summary>True if the operator may rely on a protection that is missing, so that the status repeats the warning.</summary>
-    public bool IsProtective { get; init; }
+    /// <summary>What to write instead. Only a protective key has a remedy, and its obstacle stops the server.</summary>
+    public string? Remedy { get; init; }
 
     /// <summary>True for a section with an <c>enabled</c> key, which always takes effect.</summary>
     public bool HasSwitch { get; init; }
 
-    /// <summary>Warns about each key in this scope that is set and has no effect.</summary>
+    /// <summary>Warns about or refuses each key in this scope that is set and has no effect.</summary>
     public void Check(SettingReader settings)
     {
         foreach (var key in ListKeys(settings))
         {
-            if (FindObstacle(key) is { } obstacle)
+            if (FindObstacle(key) is not { } obstacle)
             {
-                settings.WarnUnused(key, obstacle, IsProtective);
+                continue;
+            }
+
+            if (Remedy is null)
+            {
+                settings.WarnUnused(key, obstacle);
+            }
+            else
+            {
+                settings.Refuse(key, $"has no effect, because {obstacle}. {Remedy}, or remove this setting.");
             }
         }
     }

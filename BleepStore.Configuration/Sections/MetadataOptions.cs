@@ -42,6 +42,9 @@ internal sealed record MetadataOptions
     /// <summary>True if the database holds the metadata of a cluster, whose object data is on the nodes' disks.</summary>
     public bool HoldsCluster { get; init; }
 
+    /// <summary>True if the operator accepts the risk of creating the metadata on NFS or SMB.</summary>
+    public bool AllowsNetworkFileSystem { get; init; }
+
     /// <summary>Whether the engine stores metadata on a local disk.</summary>
     public bool IsOnDisk => Engine is MetadataEngine.Sqlite or MetadataEngine.Local;
 
@@ -96,7 +99,7 @@ internal sealed record MetadataOptions
     {
         var engine = settings.Read(
             "metadata.engine",
-            cluster is null ? MetadataEngine.Sqlite : MetadataEngine.Etcd,
+            cluster is null ? MemoryDefaults.ChooseEngine(settings, folder) : MetadataEngine.Etcd,
             SettingTypes.OneOf(
                 ("sqlite", MetadataEngine.Sqlite),
                 ("memory", MetadataEngine.Memory),
@@ -125,6 +128,7 @@ internal sealed record MetadataOptions
         return new MetadataOptions
         {
             Engine = engine,
+            AllowsNetworkFileSystem = settings.Read("metadata.allow_network_file_system", false, SettingTypes.Flag),
             HoldsCluster = cluster is { UsesDatabase: true },
             SqlitePath = folder.ReadMetadataPath(isUsed: engine == MetadataEngine.Sqlite),
             LocalRoot = folder.ReadJournalPath(isUsed: engine == MetadataEngine.Local),

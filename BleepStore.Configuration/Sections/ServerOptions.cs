@@ -54,6 +54,9 @@ internal sealed record ServerOptions
     /// <summary>Origins allowed on buckets that have no CORS configuration.</summary>
     public required ImmutableArray<string> CorsDefaultOrigins { get; init; }
 
+    /// <summary>True if a source names <see cref="CorsDefaultOrigins"/>, even without entries.</summary>
+    public bool HasCorsDefaultOrigins { get; init; }
+
     /// <summary>Addresses and CIDR ranges of proxies whose forwarding headers are trusted.</summary>
     public ImmutableArray<string> TrustedProxies { get; init; } = [];
 
@@ -140,6 +143,7 @@ internal sealed record ServerOptions
                 "server.website_domains",
                 SettingTypes.TextWhere(IsDomain, "a domain name such as website.example.com")
             ),
+            HasCorsDefaultOrigins = settings.FindListOrigin("server.cors_default_origins") is not null,
             CorsDefaultOrigins = settings.ReadList(
                 "server.cors_default_origins",
                 SettingTypes.TextWhere(IsOrigin, "* or an origin such as https://www.example.com, with at most one *")

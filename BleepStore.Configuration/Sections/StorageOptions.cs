@@ -131,7 +131,7 @@ internal sealed record StorageOptions
         var memoryMaxSize = settings.Read("storage.memory.max_size_bytes", null, SettingTypes.OptionalSize);
         var backend = settings.Read(
             "storage.backend",
-            StorageBackend.Local,
+            MemoryDefaults.ChooseBackend(settings, folder),
             SettingTypes.OneOf(
                 ("local", StorageBackend.Local),
                 ("memory", StorageBackend.Memory),

@@ -23,6 +23,12 @@ internal static class EnvironmentSettings
     /// <summary>Identifies the pod template of a cluster node, and makes the node's readiness pace rolling updates (ADR 73).</summary>
     public const string RolloutRevisionVariable = "BLEEPSTORE_ROLLOUT_REVISION";
 
+    /// <summary>Lists the inherited variables that a launcher has emptied on purpose, because it cannot remove them. Commas separate the names.</summary>
+    public const string HiddenVariable = "BLEEPSTORE_HIDDEN_VARIABLES";
+
+    /// <summary>Lets a node without peers create a cluster. It is not a setting, because it must not outlast the first start (ADR 113).</summary>
+    public const string NewClusterVariable = "BLEEPSTORE_NEW_CLUSTER";
+
     private static readonly string[] PortVariables = ["ASPNETCORE_HTTP_PORTS", "HTTP_PORTS"];
 
     /// <summary>Returns every non-empty <c>BLEEPSTORE__</c> variable, keyed by setting path, such as <c>server:port</c>.</summary>

@@ -14,6 +14,7 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
     public const string CertificateFile = "public.crt";
     public const string KeyFile = "private.key";
     public const string OriginsVariable = "MINIO_API_CORS_ALLOW_ORIGIN";
+    public const string AutoEncryptionVariable = "MINIO_KMS_AUTO_ENCRYPTION";
 
     /// <summary>MinIO's well-known default access key and secret key.</summary>
     public const string DefaultKey = "minioadmin";
@@ -45,7 +46,9 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
     /// <exception cref="ConfigurationException">A variable is invalid.</exception>
     public IReadOnlyDictionary<string, SourcedValue> Translate(IReadOnlyDictionary<string, SourcedValue> flags)
     {
+        MinioProtections.RejectUnsupported(_variables);
         AddKeys();
+        AddAutoEncryption();
         AddAddress(_variables.Find("MINIO_ADDRESS"), "server:host", "server:port");
         AddAddress(_variables.Find("MINIO_CONSOLE_ADDRESS"), "server:admin_host", "server:admin_port");
         Add(
@@ -154,6 +157,21 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
         }
     }
 
+    private void AddAutoEncryption()
+    {
+        if (_variables.Find(AutoEncryptionVariable, "MINIO_SSE_AUTO_ENCRYPTION") is not { } flag || MinioVariables.IsOff(flag.Value))
+        {
+            return;
+        }
+
+        if (!MinioVariables.IsOn(flag.Value))
+        {
+            throw new ConfigurationException($"{flag.Origin} = {flag.Value}: must be on or off.");
+        }
+
+        Add("encryption:default", flag with { Value = "sse-s3" });
+    }
+
     private bool HasOwnKeys() =>
         isSet("auth:access_key")
         || isSet("auth:secret_key")
@@ -185,7 +203,7 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
             var isEnabled = _variables.Find(name);
             var url = _variables.Find($"{WebhookPrefix}ENDPOINT{suffix}");
             var token = _variables.Find($"{WebhookPrefix}AUTH_TOKEN{suffix}");
-            if (isEnabled?.Value.ToUpperInvariant() is not ("ON" or "TRUE" or "1" or "YES" or "ENABLED"))
+            if (!MinioVariables.IsOn(isEnabled?.Value))
             {
                 continue;
             }

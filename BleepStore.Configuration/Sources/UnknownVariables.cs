@@ -9,14 +9,22 @@ internal static partial class UnknownVariables
 {
     private const string Prefix = "BLEEPSTORE_";
 
+    // The variables that are not configuration keys, but matter as much as one.
+    private static readonly string[] Standalone =
+    [
+        EncryptionOptions.RootKeyVariable,
+        EnvironmentSettings.ConfigurationFileVariable,
+    ];
+
     // Variables that are not configuration keys, including the test and benchmark variables in CONTRIBUTING.md and docs/internals.
     private static readonly string[] Known =
     [
-        EncryptionOptions.RootKeyVariable,
+        .. Standalone,
         EncryptionOptions.GeneratedKeyVariable,
+        EnvironmentSettings.HiddenVariable,
+        EnvironmentSettings.NewClusterVariable,
         DataDirectory.CheckoutVariable,
         EnvironmentSettings.RuntimeDirectoryVariable,
-        EnvironmentSettings.ConfigurationFileVariable,
         EnvironmentSettings.RolloutRevisionVariable,
         "BLEEPSTORE_LONG",
         "BLEEPSTORE_OTHER_RELEASE",
@@ -39,12 +47,10 @@ internal static partial class UnknownVariables
         "BLEEPSTORE_FIGURES_",
     ];
 
-    /// <summary>Returns one warning per variable. Values are never included.</summary>
-    /// <param name="environment">Environment variables by name.</param>
-    /// <param name="keys">All configuration keys, with list indexes replaced by <c>*</c>.</param>
-    public static IEnumerable<string> Warnings(
+    /// <summary>Returns one warning or refusal per variable. Values are never included. Call it after all settings have been read.</summary>
+    public static IEnumerable<(string Text, bool IsRefusal)> Find(
         IReadOnlyDictionary<string, string> environment,
-        IReadOnlyCollection<string> keys
+        SettingReader settings
     )
     {
         foreach (
@@ -53,22 +59,16 @@ internal static partial class UnknownVariables
                 .OrderBy(variable => variable.Key, StringComparer.Ordinal)
         )
         {
-            if (name.StartsWith(EnvironmentSettings.Prefix, StringComparison.OrdinalIgnoreCase))
+            if (IsPlaceholder(value) && IsInEffect(name, settings))
             {
-                if (value is ['$', '{', .., '}'])
-                {
-                    yield return $"{name} contains a placeholder, which is used literally. Placeholders are expanded only in the configuration file.";
-                }
+                yield return (
+                    $"{name} contains a placeholder, which is expanded only in the configuration file. Set the variable to the value itself.",
+                    IsRefusal: true
+                );
             }
-            else if (
-                name.StartsWith(Prefix, StringComparison.OrdinalIgnoreCase)
-                && !IsKnown(name)
-                && !IsServiceDiscoveryVariable(name, value)
-            )
+            else if (IsUnknown(name) && Describe(name, value, environment, settings) is { } remark)
             {
-                yield return SuggestName(name, keys) is { } suggestion
-                    ? $"the variable {name} has no effect; did you mean {suggestion}?"
-                    : $"the variable {name} has no effect; use two underscores before each part of a key, such as BLEEPSTORE__SERVER__PORT.";
+                yield return remark;
             }
         }
     }
@@ -76,13 +76,73 @@ internal static partial class UnknownVariables
     /// <summary>Returns true if the name has the form of a variable that Kubernetes or Docker injects for a service.</summary>
     public static bool IsServiceVariable(string name) => ServiceVariable().IsMatch(name);
 
-    private static bool IsKnown(string name) =>
-        Known.Contains(name, StringComparer.Ordinal)
-        || KnownPrefixes.Any(family => name.StartsWith(family, StringComparison.Ordinal));
+    // A policy variable such as ${aws:username} is no placeholder.
+    private static bool IsPlaceholder(string value) => Placeholder().IsMatch(value);
 
-    // Kubernetes, Docker links and Aspire inject BLEEPSTORE_ variables for a service named bleepstore.
-    private static bool IsServiceDiscoveryVariable(string name, string value) =>
-        IsServiceVariable(name) || value.Contains("://", StringComparison.Ordinal);
+    private static bool IsInEffect(string name, SettingReader settings) =>
+        name.StartsWith(EnvironmentSettings.Prefix, StringComparison.OrdinalIgnoreCase)
+        || settings.Effective.Any(setting => setting.Origin == name);
+
+    // Kubernetes and Docker links inject BLEEPSTORE_ variables for a service named bleepstore.
+    private static bool IsUnknown(string name) =>
+        name.StartsWith(Prefix, StringComparison.OrdinalIgnoreCase)
+        && !name.StartsWith(EnvironmentSettings.Prefix, StringComparison.OrdinalIgnoreCase)
+        && !Known.Contains(name, StringComparer.Ordinal)
+        && !KnownPrefixes.Any(family => name.StartsWith(family, StringComparison.Ordinal))
+        && !IsServiceVariable(name);
+
+    private static (string Text, bool IsRefusal)? Describe(
+        string name,
+        string value,
+        IReadOnlyDictionary<string, string> environment,
+        SettingReader settings
+    )
+    {
+        // A service named bleepstore-server gets BLEEPSTORE_SERVER_PORT=tcp://….
+        var isLink = value.StartsWith("tcp://", StringComparison.Ordinal);
+        if (!isLink && FindUnsetName(name, environment, settings) is { } meant)
+        {
+            return ($"the variable {name} has no effect; rename it to {meant}, or remove it.", IsRefusal: true);
+        }
+
+        // Aspire injects the URLs of a resource named bleepstore.
+        if (value.Contains("://", StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        var advice = SuggestName(name, settings.Known) is { } suggestion
+            ? $"did you mean {suggestion}?"
+            : "use two underscores before each part of a key, such as BLEEPSTORE__SERVER__PORT.";
+        return ($"the variable {name} has no effect; {advice}", IsRefusal: false);
+    }
+
+    /// <summary>Returns the correct name if it differs only in underscores, and if nothing else sets its key.</summary>
+    private static string? FindUnsetName(
+        string name,
+        IReadOnlyDictionary<string, string> environment,
+        SettingReader settings
+    )
+    {
+        var input = Normalize(name[Prefix.Length..]);
+        if (Array.Find(Standalone, known => Normalize(known[Prefix.Length..]) == input) is { } single)
+        {
+            return environment.ContainsKey(single) ? null : single;
+        }
+
+        // The effective keys include the fields of each list entry. The switch of a section that is off is among them too.
+        var key = settings
+            .Effective.Select(setting => setting.Key)
+            .Concat(settings.Known.Where(known => !known.Contains('*', StringComparison.Ordinal)))
+            .FirstOrDefault(known => Normalize(known) == input);
+        return key is null || IsSet(key, settings) ? null : Variable(key);
+    }
+
+    private static bool IsSet(string key, SettingReader settings)
+    {
+        var other = key.EndsWith(SecretFile.Suffix, StringComparison.Ordinal) ? key[..^SecretFile.Suffix.Length] : key;
+        return settings.ListSet(key).Concat(settings.ListSet(other)).Any();
+    }
 
     private static string? SuggestName(string name, IReadOnlyCollection<string> keys)
     {
@@ -138,4 +198,11 @@ internal static partial class UnknownVariables
         matchTimeoutMilliseconds: 1000
     )]
     private static partial Regex ServiceVariable();
+
+    [GeneratedRegex(
+        @"^\$\{(?!root_account\})[A-Za-z_][A-Za-z0-9_]*(:?[-?+].*)?\}\z",
+        RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture,
+        matchTimeoutMilliseconds: 1000
+    )]
+    private static partial Regex Placeholder();
 }

@@ -29,8 +29,8 @@ internal sealed record DeliverySettings(
     public ImmutableArray<(string Name, SinkSettings Settings)> RedisTargets { get; init; } = [];
 
     /// <summary>
-    /// Maps a target's name to the accounts that may use the target, named as in the configuration. Unrestricted
-    /// targets have no entry.
+    /// Maps a target's name to the accounts that may use the target, named as in the configuration. A target
+    /// without a list has no entry. See <see cref="TargetAccess.IsReserved"/>.
     /// </summary>
     public ImmutableDictionary<string, ImmutableArray<string>> TargetAccounts { get; init; } =
         ImmutableDictionary<string, ImmutableArray<string>>.Empty;

@@ -32,6 +32,9 @@ internal sealed record EtcdOptions(
     /// <summary>True for a cluster, which reads outside its prefix and compacts etcd's history.</summary>
     public bool NeedsRootRole { get; init; }
 
+    /// <summary>Shared by all clients with these options, and with copies of them.</summary>
+    public ReadConfirmation Confirmation { get; init; } = new();
+
     /// <summary>Applies <see cref="Deadlines"/>, unless the limit decides when to fail over to another member.</summary>
     public TimeSpan Scale(TimeSpan limit) =>
         Endpoints.Length == 1 && GetEndpoints is null ? Deadlines.Scale(limit) : limit;

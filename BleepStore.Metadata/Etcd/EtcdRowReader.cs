@@ -118,9 +118,9 @@ internal sealed class EtcdRowReader(EtcdFailoverClient client, EtcdKeys names, E
             {
                 Success = { batch.Select(range => new RequestOp { RequestRange = range }) },
             };
-            return await client.SendAsync(
+            return await client.ReadAsync(
                 (invoker, options) => new KV.KVClient(invoker).TxnAsync(request, options),
-                isCommit: false,
+                static response => response.Header,
                 cancellationToken
             );
         }

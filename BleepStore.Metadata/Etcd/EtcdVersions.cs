@@ -16,7 +16,7 @@ internal static class EtcdVersions
         return affected.Count == 0
             ? null
             : $"etcd {string.Join(" and ", affected)} can return stale reads after a member is paused ({Issue}), "
-                + $"so a request can miss an acknowledged write. Upgrade every etcd member to {Fixed}.";
+                + $"so the server confirms each read with a write, which is slower. Upgrade every etcd member to {Fixed}.";
     }
 
     /// <summary>Returns true for a result of <see cref="FindWarning"/>.</summary>

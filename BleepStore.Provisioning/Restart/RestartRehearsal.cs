@@ -159,6 +159,7 @@ internal sealed class RestartRehearsal(
             await new AuthSettingsValidator(Metadata, rootKey, options).ValidateAsync(cancellationToken);
         }
 
+        await StoreRefusals.RequireNoneAsync(Metadata, rootKey, options, cancellationToken);
         var store = server.Store with { Metadata = Metadata, RootKey = rootKey };
         _effects = await RestartEffects.PlanAsync(store, server.Options, options, environment, cancellationToken);
 

@@ -77,9 +77,8 @@ internal sealed record HostEnvironmentValues
                 },
             };
 
-    // With an empty variable, release 0.8.0 used the default key file, which such a cluster still needs.
     private bool HasOwnRootKey(BleepStoreOptions options) =>
         options.Encryption.RootKeyFile is not null
         || Variables.FindVariable(EncryptionOptions.RootKeyVariable) is not null
-        || (Variables.ContainsKey(EncryptionOptions.RootKeyVariable) && File.Exists(options.RootKeyPath));
+        || ClusterKeyFile.IsMarked(options);
 }

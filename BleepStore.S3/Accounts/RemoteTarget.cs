@@ -101,6 +101,12 @@ internal sealed record RemoteTarget(string Name, string Url, string AccessKey, s
         return null;
     }
 
+    /// <summary>Returns an error if the target has a CA certificate but no TLS. A stored target may be like that, and keeps working.</summary>
+    public string? FindUnusedCertificate() =>
+        CaCertificate is not null && Url.StartsWith("http://", StringComparison.OrdinalIgnoreCase)
+            ? "The CA certificate has no effect, because the URL uses http://. Use an https:// URL, or omit the certificate."
+            : null;
+
     /// <summary>Parses <see cref="CaCertificate"/>. The result is empty if the text is malformed.</summary>
     public X509Certificate2Collection ReadCaCertificates()
     {

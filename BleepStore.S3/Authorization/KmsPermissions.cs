@@ -119,6 +119,8 @@ internal sealed class KmsPermissions(
     {
         private const string ContextPrefix = "kms:encryptioncontext:";
 
+        public bool IsUnreliable(string key) => request.IsUnreliable(key);
+
         public ImmutableArray<string> Find(string key) =>
             key switch
             {

@@ -58,6 +58,7 @@ internal sealed class S3RequestParser(ImmutableArray<string> domains, params Imm
             Host = host,
             AlternateHosts = context.Features.Get<ForwardedFeature>()?.AlternateHosts ?? [],
             RemoteAddress = context.Connection.RemoteIpAddress,
+            Origin = LocalClients.Classify(context, _domains),
             IsTls = context.Request.IsHttps,
             TlsVersion = ClientTls.Find(context)?.Version,
             IsLocalCommand = context.Features.Get<LocalCommandFeature>() is not null,

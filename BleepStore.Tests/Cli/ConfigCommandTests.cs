@@ -9,7 +9,7 @@ public sealed class ConfigCommandTests
     private const string Valid = """
         auth: {secret_key: hush-hush-hush}
         server: {buckets: [{name: photos, versioning: true}]}
-        storage: {aws: {endpoint_url: 'https://ann:hush@s3.example/?sig=hush', prefix: "a\nb"}}
+        storage: {backend: local, aws: {endpoint_url: 'https://ann:hush@s3.example/?sig=hush', prefix: "a\nb"}}
         queue: {enabled: true, redis: {url: 'redis://:hush@127.0.0.1:1', consumer_group: workers}}
         """;
 

@@ -21,7 +21,7 @@ public sealed class AcceptedKeyTests
         "queue.backend queue.redis.url"
     )]
     [InlineData(
-        "queue: {enabled: true, redis: {stream_prefix: a, consumer_group: b, max_retries: 3, retry_delay_ms: 5}, kafka: {brokers: [a, b]}}",
+        "queue: {enabled: true, backend: redis, redis: {stream_prefix: a, consumer_group: b, max_retries: 3, retry_delay_ms: 5}, kafka: {brokers: [a, b]}}",
         "queue.kafka.brokers queue.redis.consumer_group"
     )]
     [InlineData(
@@ -36,7 +36,7 @@ public sealed class AcceptedKeyTests
         "queue: {enabled: true, backend: kafka, kafka: {acks: all, partitions: 3, replication_factor: 1, password: hush}}",
         "queue.kafka.password"
     )]
-    [InlineData("cluster: {node_id: a, peers: [{id: b, addr: 'b:1'}]}", "cluster.node_id cluster.peers")]
+    [InlineData("cluster: {enabled: false, node_id: a, peers: [{id: b, addr: 'b:1'}]}", "cluster.node_id cluster.peers")]
     [InlineData(
         Cluster + "advertise_addr: 'a:1', snapshot_interval: 1, bind_port: 2}",
         "cluster.bind_port cluster.snapshot_interval"
@@ -46,11 +46,11 @@ public sealed class AcceptedKeyTests
         "cluster.consistency"
     )]
     [InlineData(
-        "metadata: {postgres: {connection_string: hush}, raft: {node_id: a}}",
+        "metadata: {engine: sqlite, postgres: {connection_string: hush}, raft: {node_id: a}}",
         "metadata.postgres.connection_string metadata.raft.node_id"
     )]
     [InlineData(
-        "storage: {aws: {bucket: a}, memory: {persistence: snapshot}}",
+        "storage: {backend: local, aws: {bucket: a}, memory: {persistence: snapshot}}",
         "storage.aws.bucket storage.memory.persistence"
     )]
     [InlineData("storage: {backend: memory, memory: {snapshot_path: a}}", "storage.memory.snapshot_path")]
@@ -66,7 +66,7 @@ public sealed class AcceptedKeyTests
         "storage: {tiers: [{name: cold, backend: gcp, gcp: {bucket: a, project: hush}}]}",
         "storage.tiers.0.gcp.project"
     )]
-    [InlineData("backup: {interval: 1d, keep: 3, rate: 10MiB}", "backup.interval backup.keep backup.rate")]
+    [InlineData("backup: {keep: 3, rate: 10MiB}", "backup.keep backup.rate")]
     [InlineData("backup: {target: /hush, keep: 3, rate: 10MiB}", "backup.keep backup.rate")]
     [InlineData("backup: {target: /hush, interval: 0s, keep: 0, use_managed_identity: true}", "")]
     [InlineData("backup: {target: /hush, interval: 1d, keep: 3, rate: 10MiB}", "")]

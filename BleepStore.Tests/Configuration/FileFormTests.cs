@@ -29,11 +29,6 @@ public sealed class FileFormTests
     )]
     [InlineData("lifecycle", """'[{"Status": "Enabled", "Expiration": {"Days": 1}, "Filter": {${EMPTY}}}]'""")]
     [InlineData("lifecycle", "'" + Xml + "<Filter><Prefix>${EMPTY}</Prefix></Filter></Rule></LifecycleConfiguration>'")]
-    [InlineData("replication", "[{Status: Enabled, Prefix: '${EMPTY}', Destination: {Bucket: 'arn:aws:s3:::copy'}}]")]
-    [InlineData(
-        "notifications",
-        "{QueueConfigurations: [{Filter: {Key: {FilterRules: [{Name: suffix, Value: '${EMPTY}'}]}}}]}"
-    )]
     [InlineData("cors", "[{AllowedMethods: [GET], AllowedOrigins: ['https://*${EMPTY}']}]")]
     public void Startup_skips_a_bucket_setting_that_an_empty_variable_widens_and_apply_rejects_it(
         string setting,
@@ -55,6 +50,22 @@ public sealed class FileFormTests
         ).ShouldBe((0, null, false, true));
         bucket.Skipped.ShouldHaveSingleItem().Key.ShouldBe(setting);
         options.KeyWarnings.ShouldHaveSingleItem().ShouldContain("EMPTY is empty");
+        Should
+            .Throw<ConfigurationException>(() => DeclarationFile.Read(file.Path, Variables))
+            .Message.ShouldContain("${EMPTY:-}");
+    }
+
+    [Theory]
+    [InlineData("replication", "[{Status: Enabled, Prefix: '${EMPTY}', Destination: {Bucket: 'arn:aws:s3:::copy'}}]")]
+    [InlineData(
+        "notifications",
+        "{QueueConfigurations: [{Filter: {Key: {FilterRules: [{Name: suffix, Value: '${EMPTY}'}]}}}]}"
+    )]
+    public void Startup_and_apply_reject_such_a_setting_if_skipping_it_would_lose_copies_or_events(string setting, string value)
+    {
+        using var file = new TemporaryFile($"server: {{buckets: [{{name: files, versioning: true, {setting}: {value} }}]}}");
+
+        Should.Throw<ConfigurationException>(() => Load(file)).Message.ShouldContain("${EMPTY:-}");
         Should
             .Throw<ConfigurationException>(() => DeclarationFile.Read(file.Path, Variables))
             .Message.ShouldContain("${EMPTY:-}");

@@ -1,9 +1,6 @@
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using BleepStore.Events.Delivery;
 using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Requests;
-using BleepStore.Tests.Admin.Status;
 using BleepStore.Tests.Minio;
 using BleepStore.Tests.Support.Http;
 using BleepStore.Tests.Support.Processes;
@@ -13,7 +10,7 @@ using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Tests.Configuration;
 
-/// <summary>A running server honors its protective settings, or reports them in the status.</summary>
+/// <summary>A running server honors its protective settings.</summary>
 public sealed class SettingEffectTests
 {
     private const string Everyone = "uri=\"http://acs.amazonaws.com/groups/global/AllUsers\"";
@@ -42,9 +39,10 @@ public sealed class SettingEffectTests
 
         (await UseAsync(server.AccessKey, server.SecretKey)).ShouldBe((isRoot, isRoot, isRoot));
         (await UseAsync("tenant", "tenant-secret")).ShouldBe((isTenant, isTenant, isTenant));
-        var warnings = await ListWarningsAsync(server);
-        warnings.Length.ShouldBe(isRoot || isTenant ? 0 : 3);
-        warnings.ShouldAllBe(warning => warning.Contains("nobody", StringComparison.Ordinal));
+        if (!isRoot && !isTenant)
+        {
+            await server.Log.WaitForAsync("limits.accounts.0.id (test) names");
+        }
 
         async Task<(bool Key, bool Target, bool Limit)> UseAsync(string account, string secret)
         {
@@ -120,30 +118,63 @@ public sealed class SettingEffectTests
         (await server.SendAsync("PUT", "/files/key", "data", writer, (header, value))).Status.ShouldBe(status);
     }
 
-    [Fact]
-    public async Task The_status_warns_of_ineffective_protections_and_still_exits_0()
+    [Theory]
+    [InlineData("hook", null, "false", 400)]
+    [InlineData("hook", null, "true", 400)]
+    [InlineData("future", null, "true", 400)]
+    [InlineData("queue", null, "false", 400)]
+    [InlineData("hook", "*", "false", 200)]
+    public async Task Only_the_root_account_can_add_a_rule_for_an_event_target_without_a_list(
+        string target,
+        string? accounts,
+        string skipsValidation,
+        int status
+    )
     {
-        using var key = ECDsa.Create();
-        var now = TimeProvider.System.GetUtcNow();
-        using var authority = new CertificateRequest("CN=ca", key, HashAlgorithmName.SHA256).CreateSelfSigned(
-            now,
-            now.AddYears(1)
-        );
         await using var server = await TestServer.StartAsync(options =>
-            options
-                .Set("backup.interval", "1d")
-                .Set("replication.targets.0.name", "standby")
-                .Set("replication.targets.0.url", $"http://127.0.0.1:{TestPorts.Allocate()}")
-                .Set("replication.targets.0.access_key", "a")
-                .Set("replication.targets.0.secret_key", "b")
-                .Set("replication.targets.0.ca_certificate", authority.ExportCertificatePem())
+            WithHook(options, accounts).Set("queue.enabled", "true").Set("queue.redis.url", $"redis://127.0.0.1:{TestPorts.Allocate()}")
         );
+        var tenant = new TestSigner("tenant", "tenant-secret", server.Region);
+        var skip = ("x-amz-skip-destination-validation", skipsValidation);
+        await server.SendAsync("PUT", "/theirs", signer: tenant);
+        await server.SendAsync("PUT", "/own");
 
-        var warnings = await ListWarningsAsync(server);
+        (await server.SendAsync("PUT", "/theirs?notification", Notify(target), tenant, skip)).Status.ShouldBe(status);
+        (await server.SendAsync("PUT", "/own?notification", Notify(target), headers: skip)).Status.ShouldBe(200);
+    }
 
-        warnings.ShouldContain(warning => warning.Contains("backup.interval", StringComparison.Ordinal));
-        warnings.ShouldContain(warning => warning.Contains("target standby", StringComparison.Ordinal));
-        (await server.RunCommandAsync("status")).ExitCode.ShouldBe(0);
+    [Fact]
+    public async Task A_stored_rule_of_another_account_keeps_its_events_without_a_list()
+    {
+        using var directory = new TemporaryDirectory();
+        await using (var before = await TestServer.StartAsync(options => WithHook(options, "*").DataDirectory = directory.Path))
+        {
+            var signer = new TestSigner("tenant", "tenant-secret", before.Region);
+            await before.SendAsync("PUT", "/theirs", signer: signer);
+            (await before.SendAsync("PUT", "/theirs?notification", Notify("hook"), signer)).Status.ShouldBe(200);
+        }
+
+        await using var server = await TestServer.StartAsync(options => WithHook(options, accounts: null).DataDirectory = directory.Path);
+        var tenant = new TestSigner("tenant", "tenant-secret", server.Region);
+
+        server.Services.GetRequiredService<TargetAccess>().Allows("hook", "tenant").ShouldBeTrue();
+        (await server.SendAsync("PUT", "/theirs?notification", Notify("hook"), tenant)).Status.ShouldBe(200);
+    }
+
+    [Theory]
+    [InlineData("", true)]
+    [InlineData("server: {cors_default_origins: []}", false)]
+    public async Task An_empty_list_of_origins_allows_none_in_MinIO_mode(string yaml, bool isAllowed)
+    {
+        using var file = new TemporaryFile(yaml);
+        await using var server = await TestServer.StartAsync(options =>
+            options.Set("server.compatibility", "minio").Set("auth.secret_key", "own-secret-key").ConfigFile = file.Path
+        );
+        await server.SendAsync("PUT", "/files");
+
+        var response = await server.SendAsync("GET", "/files", headers: ("Origin", "https://page.example"));
+
+        (response.Header("Access-Control-Allow-Origin") is not null).ShouldBe(isAllowed);
     }
 
     [Fact]
@@ -161,10 +192,18 @@ public sealed class SettingEffectTests
         await server.Log.WaitForAsync("operation=CreateBucket");
     }
 
-    private static async Task<string[]> ListWarningsAsync(TestServer server) =>
-        [
-            .. (await server.ReadOverviewAsync())
-                .Findings!.Where(finding => finding.Code == StatusKinds.SettingIneffective.Code)
-                .Select(finding => finding.Message),
-        ];
+    private static string Notify(string target) =>
+        $"<NotificationConfiguration><QueueConfiguration><Queue>arn:bleepstore:sqs::{target}</Queue>"
+        + "<Event>s3:ObjectCreated:*</Event></QueueConfiguration></NotificationConfiguration>";
+
+    private static TestServerOptions WithHook(TestServerOptions options, string? accounts)
+    {
+        options
+            .AddUser("tenant", "tenant-secret")
+            .Set("queue.targets.0.name", "hook")
+            .Set("queue.targets.0.type", "webhook")
+            .Set("queue.targets.0.url", $"http://127.0.0.1:{TestPorts.Allocate()}/")
+            .Set("queue.targets.0.allow_private", "true");
+        return accounts is null ? options : options.Set("queue.targets.0.accounts", accounts);
+    }
 }

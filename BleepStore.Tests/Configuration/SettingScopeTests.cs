@@ -3,14 +3,13 @@ using BleepStore.Configuration;
 using BleepStore.Configuration.Reading;
 using BleepStore.Configuration.Sections;
 using BleepStore.Configuration.Sources;
-using BleepStore.Provisioning.RootKeys;
 using BleepStore.Tests.Configuration.Schema;
 using BleepStore.Tests.Support.Repository;
 using Microsoft.Extensions.Configuration;
 
 namespace BleepStore.Tests.Configuration;
 
-/// <summary>Every key declares when it applies, and a protection that is not in effect causes a warning.</summary>
+/// <summary>Every key declares when it applies, and a protection that is not in effect stops the server.</summary>
 public sealed class SettingScopeTests
 {
     private const string Key =
@@ -70,7 +69,11 @@ public sealed class SettingScopeTests
     [InlineData("server: {tls: {cert: a, key: b}}", "ASPNETCORE_URLS=https://127.0.0.1:1", "")]
     [InlineData(Etcd + "password: a}}", "", "metadata.etcd.password")]
     [InlineData(Etcd + "key_file: a}}", "", "metadata.etcd.key_file")]
-    [InlineData(Minio + ", cors_default_origins: []}", "", "server.cors_default_origins")]
+    [InlineData(Minio + ", cors_default_origins: []}", "", "")]
+    [InlineData(Minio + "}", "MINIO_KMS_AUTO_ENCRYPTION=", "encryption.default")]
+    [InlineData("", "BLEEPSTORE__BACKUP__TARGET= BLEEPSTORE_HIDDEN_VARIABLES=A,BLEEPSTORE__BACKUP__TARGET", "")]
+    [InlineData("metadata: {engine: sqlite, etcd: {endpoints: ['https://a:1'], password: a}}", "", "")]
+    [InlineData("storage: {metadata_log: true, metadata_snapshot_interval: 0}", "", "storage.metadata_log")]
     [InlineData(Minio + "}", "MINIO_API_CORS_ALLOW_ORIGIN=", "server.cors_default_origins")]
     [InlineData(
         Minio + "}",
@@ -116,7 +119,7 @@ public sealed class SettingScopeTests
     [InlineData(OwnKeys, "ASPNETCORE_HTTP_PORTS=9000 BLEEPSTORE__SERVER__HOST=", "server.host")]
     [InlineData("server: {host: 127.0.0.2}", "ASPNETCORE_HTTP_PORTS=9000 BLEEPSTORE__SERVER__HOST=", "")]
     [InlineData("server: {cors_default_origins: []}", "", "")]
-    [InlineData("logging: {level: warn}", "", "logging.level")]
+    [InlineData("logging: {level: warn}", "", "")]
     [InlineData("logging: {level: warn, access_log: false}", "", "")]
     [InlineData("logging: {level: warn, access_log: true}", "", "")]
     [InlineData(
@@ -124,16 +127,91 @@ public sealed class SettingScopeTests
         "A=0123456789abcdef",
         "observability.metrics_token"
     )]
-    public void A_protection_that_is_not_in_effect_gets_a_warning_for_the_status(
-        string yaml,
-        string variables,
-        string keys
-    )
-    {
-        var options = Load(yaml, variables);
+    public void A_protection_that_is_not_in_effect_is_an_error(string yaml, string variables, string keys) =>
+        string.Join(' ', ListErrors(yaml, variables).Select(error => error.Split(' ')[0])).ShouldBe(keys);
 
-        string.Join(' ', options.ProtectionWarnings.Select(warning => warning.Split(' ')[0])).ShouldBe(keys);
-        options.ProtectionWarnings.ShouldBeSubsetOf(options.KeyWarnings);
+    [Theory]
+    [InlineData("cluster: {node_id: a, peers: [{id: b, addr: 'b:1'}]}", "", "cluster.enabled: true")]
+    [InlineData("cluster: {discovery: dns, dns: {name: a}}", "", "cluster.enabled: true")]
+    [InlineData("storage: {aws: {bucket: a}}", "", "storage.backend: aws")]
+    [InlineData("storage: {sqlite: {path: a}}", "", "storage.backend: sqlite")]
+    [InlineData("", "BLEEPSTORE__STORAGE__AZURE__CONTAINER=abc BLEEPSTORE__STORAGE__BACKEND=", "storage.backend: azure")]
+    [InlineData("metadata: {postgres: {connection_string: hush}}", "", "metadata.engine: postgres")]
+    [InlineData(Node + "\nmetadata: {postgres: {schema: a}}", "", "metadata.engine: postgres")]
+    [InlineData("metadata: {dynamodb: {table: abc}}", "", "metadata.engine: dynamodb")]
+    [InlineData("queue: {redis: {url: 'redis://:hush@a'}}", "", "queue.enabled: true")]
+    [InlineData("queue: {enabled: true, kafka: {brokers: a}}", "", "queue.backend: kafka")]
+    public void A_section_without_its_switch_is_an_error_that_names_the_line_to_write(string yaml, string variables, string line)
+    {
+        var error = ListErrors(yaml, variables).ShouldHaveSingleItem();
+
+        error.ShouldContain($"Write '{line}'");
+        error.ShouldMatch(@"^\S+ \((some.yaml:\d|BLEEPSTORE__\w+)\)");
+        error.ShouldNotContain("hush");
+    }
+
+    [Theory]
+    [InlineData("cluster: {enabled: false, peers: [{id: b, addr: 'b:1'}]}")]
+    [InlineData("cluster: {node_id: a, snapshot_threshold: 1000}")]
+    [InlineData("storage: {backend: local, aws: {bucket: a}}")]
+    [InlineData("storage: {gcp: {project: a}, aws: {prefix: ''}}")]
+    [InlineData("queue: {enabled: false, backend: kafka, kafka: {brokers: a}}")]
+    [InlineData("queue: {redis: {consumer_group: a}}")]
+    [InlineData(
+        "metadata: {engine: sqlite, sqlite: {path: ./data/metadata.db}, dynamodb: {table: bleepstore-metadata, region: us-east-1}, "
+            + "firestore: {collection: bleepstore-metadata, project: my-project}, cosmos: {database: bleepstore, container: metadata}}"
+    )]
+    public void An_explicit_switch_or_a_harmless_key_is_accepted(string yaml) => ListErrors(yaml, "").ShouldBeEmpty();
+
+    [Theory]
+    [InlineData("MINIO_API_ROOT_ACCESS=off", true)]
+    [InlineData("MINIO_API_ROOT_ACCESS=on", false)]
+    [InlineData("MINIO_POLICY_PLUGIN_URL=http://127.0.0.1:1", true)]
+    [InlineData("MINIO_POLICY_OPA_URL=http://127.0.0.1:1", true)]
+    [InlineData("MINIO_IDENTITY_PLUGIN_URL=http://127.0.0.1:1", true)]
+    [InlineData("MINIO_IDENTITY_PLUGIN_URL=http://127.0.0.1:1 MINIO_IDENTITY_PLUGIN_ENABLE=off", false)]
+    [InlineData("MINIO_AUDIT_WEBHOOK_ENABLE_A=on MINIO_AUDIT_WEBHOOK_ENDPOINT_A=http://127.0.0.1:1", true)]
+    [InlineData("MINIO_AUDIT_WEBHOOK_ENABLE_A=off MINIO_AUDIT_WEBHOOK_ENDPOINT_A=http://127.0.0.1:1", false)]
+    [InlineData("MINIO_AUDIT_KAFKA_BROKERS=127.0.0.1:1", true)]
+    [InlineData("MINIO_KMS_AUTO_ENCRYPTION=maybe", true)]
+    [InlineData("MINIO_API_REQUESTS_MAX=100 MINIO_SCANNER_SPEED=slow MINIO_PROMETHEUS_AUTH_TYPE=public MINIO_PORT=tcp://a:1", false)]
+    public void A_MinIO_protection_that_the_server_lacks_is_an_error_only_in_MinIO_mode(string variables, bool isRejected)
+    {
+        string[] expected = isRejected ? [variables.Split('=')[0]] : [];
+
+        ListErrors(Minio + "}", variables)
+            .Select(error => error.Split(' ').First(word => word.StartsWith("MINIO_", StringComparison.Ordinal)))
+            .ShouldBe(expected);
+        ListErrors("", variables).ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData("on", "sse-s3")]
+    [InlineData("off", "none")]
+    public void Automatic_encryption_of_MinIO_is_the_default_encryption(string value, string expected) =>
+        Load(Minio + "}", "MINIO_KMS_AUTO_ENCRYPTION=" + value)
+            .Effective.Single(setting => setting.Key == "encryption.default")
+            .Value.ShouldBe(expected);
+
+    [Theory]
+    [InlineData("metadata: {engine: memory}", null, "memory memory")]
+    [InlineData("storage: {backend: memory}", null, "memory memory")]
+    [InlineData("metadata: {engine: memory}", "objects/blob", "memory local")]
+    [InlineData("storage: {backend: memory}", "metadata.db", "sqlite memory")]
+    [InlineData("metadata: {engine: memory}\nstorage: {backend: local}", null, "memory local")]
+    [InlineData("storage: {backend: memory, memory: {persistence: snapshot}}", null, "sqlite memory")]
+    public void Memory_on_one_side_selects_it_on_a_side_without_a_source_or_data(string yaml, string? stored, string expected)
+    {
+        using var data = new TemporaryDirectory();
+        if (stored is not null)
+        {
+            Directory.CreateDirectory(Path.GetDirectoryName(data.Join(stored))!);
+            File.WriteAllText(data.Join(stored), "");
+        }
+
+        var options = Load($"data: '{data.Path}'\n{yaml}");
+
+        $"{options.Metadata.Engine} {options.Storage.BackendName}".ShouldBe(expected, StringCompareShould.IgnoreCase);
     }
 
     [Theory]
@@ -191,24 +269,17 @@ public sealed class SettingScopeTests
             .Metadata.Cosmos.ConnectionString!.ShouldEndWith("a2V5");
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void With_an_empty_root_key_variable_a_cluster_keeps_its_key_file_or_else_derives_the_key(bool hasFile)
+    private static string[] ListErrors(string yaml, string variables)
     {
-        using var data = new TemporaryDirectory();
-        var options = Load(
-            $"data: '{data.Path}'\ncluster: {{enabled: true, secret: 0123456789abcdef0123456789abcdef, node_id: a, advertise_addr: 'a:1'}}"
-        );
-        if (hasFile)
-            File.WriteAllText(options.RootKeyPath, new string('a', 64));
-
-        var key = RootKeyFile.FromEnvironment(
-            options,
-            new Dictionary<string, string> { [EncryptionOptions.RootKeyVariable] = "" }
-        );
-
-        string.IsNullOrEmpty(key).ShouldBe(hasFile);
+        try
+        {
+            _ = Load(yaml, variables);
+            return [];
+        }
+        catch (ConfigurationException e)
+        {
+            return [.. e.Lines];
+        }
     }
 
     private static BleepStoreOptions Load(string yaml, string variables = "")

@@ -39,9 +39,9 @@ public sealed class SkippedSettingsTests
     [Theory]
     [InlineData("---\nserver: {port: 1}\n---\n# nothing\n")]
     [InlineData("---\n---\nserver: {port: 1}\n...\n")]
-    [InlineData("server: {port: 1}\ncluster: {node_id: a, peers: ['a=10.0.0.1:9100'], secret_file: absent}")]
+    [InlineData("server: {port: 1}\ncluster: {enabled: false, node_id: a, peers: ['a=10.0.0.1:9100'], secret_file: absent}")]
     [InlineData(
-        "server: {port: 1}\nqueue: {backend: kafka, max_attempts: 3, kafka: {properties: {linger.ms: 5}}, redis: {url: ''}}"
+        "server: {port: 1}\nqueue: {enabled: false, backend: kafka, max_attempts: 3, kafka: {properties: {linger.ms: 5}}, redis: {url: ''}}"
     )]
     public void Empty_documents_and_known_keys_in_unused_sections_are_accepted(string yaml) =>
         Load(yaml).Server.Port.ShouldBe(1);

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using BleepStore.Metadata.Etcd;
 using BleepStore.Tests.Metadata.Servers;
 using BleepStore.Tests.Support.Processes;
@@ -60,5 +61,30 @@ public sealed class EtcdVersionWarningTests
         server
             .Log.Lines.Count(line => line.Contains($"Unsafe etcd version: {expected}", StringComparison.Ordinal))
             .ShouldBe(1);
+    }
+
+    [Fact]
+    [Part(Parts.Services)]
+    public async Task A_confirmed_read_goes_through_the_Raft_log_and_creates_no_revision()
+    {
+        var token = TestContext.Current.CancellationToken;
+        await using var etcd = await EtcdServer.StartOldAsync();
+        var options = new EtcdOptions([etcd.Endpoint]);
+        using var client = new EtcdFailoverClient(options, TimeProvider.System);
+        var first = await ReadAsync();
+        var plain = await ReadAsync();
+
+        options.Confirmation.Require();
+        var confirmed = await ReadAsync();
+
+        plain.ShouldBe(first);
+        confirmed.ShouldBe((first.Revision, first.Index + 1));
+
+        async Task<(long Revision, ulong Index)> ReadAsync()
+        {
+            var read = await client.RangeAsync(new() { Key = Google.Protobuf.ByteString.CopyFromUtf8("key") }, token);
+            var status = JsonNode.Parse(await etcd.ControlAsync("endpoint status --write-out=json"))!;
+            return (read.Header.Revision, (ulong)status[0]!["Status"]!["raftIndex"]!);
+        }
     }
 }

@@ -1,3 +1,4 @@
+using BleepStore.Configuration;
 using BleepStore.Tests.Support.Http;
 using BleepStore.Tests.Support.Servers;
 
@@ -7,7 +8,6 @@ namespace BleepStore.Tests.Minio;
 public sealed class MinioAclTests(MinioModeFixture fixture) : IClassFixture<MinioModeFixture>
 {
     private const string Everyone = "http://acs.amazonaws.com/groups/global/AllUsers";
-    private const string Warning = "Set server.public_acls";
 
     private TestServer Minio => fixture.Minio;
 
@@ -84,19 +84,13 @@ public sealed class MinioAclTests(MinioModeFixture fixture) : IClassFixture<Mini
             await server.SendAsync("PUT", "/box");
             (await server.SendAsync("PUT", "/box/k", "x", headers: ("x-amz-acl", "public-read"))).Status.ShouldBe(200);
             (await server.SendUnsignedAsync("GET", "/box/k")).Status.ShouldBe(403);
-            server.Log.Lines.ShouldNotContain(line => line.Contains(Warning, StringComparison.Ordinal));
         }
     }
 
     [Theory]
-    [InlineData("auto", 200, true)]
-    [InlineData("honor", 200, false)]
-    [InlineData("ignore", 403, false)]
-    public async Task An_existing_store_honors_public_ACLs_and_warns_until_the_operator_chooses(
-        string setting,
-        int status,
-        bool warns
-    )
+    [InlineData("honor", 200)]
+    [InlineData("ignore", 403)]
+    public async Task An_existing_store_does_not_start_until_the_operator_chooses(string setting, int status)
     {
         using var directory = new TemporaryDirectory();
         await using (var before = await StartAsync(directory, "aws"))
@@ -105,11 +99,13 @@ public sealed class MinioAclTests(MinioModeFixture fixture) : IClassFixture<Mini
             await before.SendAsync("PUT", "/box/old", "x", headers: ("x-amz-acl", "public-read"));
         }
 
+        (await Should.ThrowAsync<ConfigurationException>(() => StartAsync(directory, "minio"))).Message.ShouldContain(
+            "'server.public_acls: ignore'"
+        );
         await using var server = await StartAsync(directory, "minio", setting);
         await server.SendAsync("PUT", "/box/new", "x", headers: ("x-amz-acl", "public-read"));
         (await server.SendUnsignedAsync("GET", "/box/old")).Status.ShouldBe(status);
         (await server.SendUnsignedAsync("GET", "/box/new")).Status.ShouldBe(status);
-        server.Log.Lines.Any(line => line.Contains(Warning, StringComparison.Ordinal)).ShouldBe(warns);
         (await server.SendAsync("PUT", "/box/old?acl", headers: ("x-amz-acl", "private"))).Status.ShouldBe(200);
         (await server.SendAsync("GET", "/box/old?acl")).Elements("URI").ShouldBeEmpty();
     }

@@ -247,7 +247,7 @@ public sealed class MinioDialectTests(MinioModeFixture fixture) : IClassFixture<
             uploadId = (await aws.SendAsync("POST", "/box//big?uploads")).Element("UploadId");
         }
 
-        await using var server = await MinioAclTests.StartAsync(directory, "minio");
+        await using var server = await MinioAclTests.StartAsync(directory, "minio", publicAcls: "ignore");
         (await server.SendAsync("GET", "/box//a")).Text.ShouldBe("/a");
         (await server.SendAsync("GET", "/box?prefix=%2F")).Elements("Key").ShouldBe(["/a", "/d/1"]);
         (await server.SendAsync("PUT", $"/box//big?partNumber=1&uploadId={uploadId}", "x")).Status.ShouldBe(200);

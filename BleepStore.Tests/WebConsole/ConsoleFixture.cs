@@ -39,6 +39,8 @@ public sealed class ConsoleFixture : IAsyncDisposable
             Environment = new Dictionary<string, string?>
             {
                 ["BLEEPSTORE__SERVER__ADMIN_PORT"] = "0",
+                // Some tests sign in under the insecure host name.
+                ["BLEEPSTORE__AUTH__ALLOW_DEFAULT_CREDENTIALS"] = "true",
                 ["BLEEPSTORE__QUEUE__TARGETS__0__NAME"] = Closed,
                 ["BLEEPSTORE__QUEUE__TARGETS__0__TYPE"] = "webhook",
                 ["BLEEPSTORE__QUEUE__TARGETS__0__URL"] = _rejectingWebhook.Prefixes.Single(),

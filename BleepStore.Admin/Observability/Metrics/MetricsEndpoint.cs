@@ -1,5 +1,5 @@
 using System.Buffers;
-using System.Net;
+using System.Collections.Immutable;
 using BleepStore.Common;
 using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Wire.Protocol;
@@ -11,7 +11,11 @@ namespace BleepStore.Admin.Observability.Metrics;
 /// <param name="IsPublic">Allows unauthenticated access (<c>observability.metrics_public</c>).</param>
 /// <param name="Tokens">The bearer tokens that grant access.</param>
 /// <param name="ShowsNames">True if a scrape without a token may see the names of buckets.</param>
-internal sealed record MetricsAccess(bool IsPublic, RotatingSecret[] Tokens, bool ShowsNames);
+internal sealed record MetricsAccess(bool IsPublic, RotatingSecret[] Tokens, bool ShowsNames)
+{
+    /// <summary>The value of <c>server.domains</c>.</summary>
+    public ImmutableArray<string> Domains { get; init; } = [];
+}
 
 /// <summary>Serves <c>/metrics</c>. Remote callers need the metrics token or the admin token unless metrics are public.</summary>
 internal sealed class MetricsEndpoint(
@@ -30,7 +34,7 @@ internal sealed class MetricsEndpoint(
         var response = context.Response;
         response.Headers.CacheControl = "no-store";
         var hasToken = HasToken(context.Request.Headers.Authorization.ToString());
-        if (!hasToken && !access.IsPublic && !IsLocal(context))
+        if (!hasToken && !access.IsPublic && LocalClients.Classify(context, access.Domains) != ClientOrigin.Local)
         {
             response.StatusCode = StatusCodes.Status401Unauthorized;
             response.Headers.WWWAuthenticate = "Bearer";
@@ -107,15 +111,6 @@ internal sealed class MetricsEndpoint(
 
         return openMetrics > 0 && openMetrics >= text;
     }
-
-    // If a proxy runs on the same host, even remote requests arrive from a loopback address. A forwarded request is therefore never treated
-    // as local.
-    private static bool IsLocal(HttpContext context) =>
-        context.Connection.RemoteIpAddress is { } address
-        && IPAddress.IsLoopback(address)
-        && context.Features.Get<ForwardedFeature>() is null
-        && !context.Request.Headers.ContainsKey("Forwarded")
-        && !context.Request.Headers.ContainsKey("X-Forwarded-For");
 
     private bool HasToken(string authorization)
     {

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Etcd;
 
 namespace BleepStore.Provisioning.Store;
 
-/// <summary>Warns at startup if the <c>etcd</c> engine uses an etcd version with a known fault. A cluster has its own, continuous check.</summary>
+/// <summary>Turns on the confirmation of reads if the <c>etcd</c> engine uses a version with stale reads. A cluster has its own, continuous check.</summary>
 internal sealed partial class EtcdVersionWarning(BleepStoreOptions options, ILogger<EtcdVersionWarning> logger)
     : IHostedService
 {
@@ -12,6 +12,12 @@ internal sealed partial class EtcdVersionWarning(BleepStoreOptions options, ILog
         using var etcd = new EtcdFailoverClient(options.Metadata.Etcd.External!, TimeProvider.System);
         if (EtcdVersions.FindWarning(await etcd.FindVersionsAsync(cancellationToken)) is { } warning)
         {
+            // A read-only server's etcd user may not write, and its reads may be stale anyway.
+            if (!options.Server.IsReadOnly)
+            {
+                options.Metadata.Etcd.External!.Confirmation.Require();
+            }
+
             Log.UnsafeEtcd(logger, warning);
         }
     }

@@ -68,6 +68,42 @@ internal sealed class AuthSettingsValidator(IMetadataStore metadata, RootKey roo
             ? HasOtherSecret(stored)
             : await metadata.SearchCredentialsAsync(static key => key.IsStoreRoot, cancellationToken) is not null;
 
+    /// <summary>Returns an error if the settings have root credentials that the store lacks. A read-only server cannot store them.</summary>
+    public async Task<string?> FindUnappliedRootAsync(CancellationToken cancellationToken)
+    {
+        var root = await metadata.FindCredentialAsync(options.Auth.AccessKey, cancellationToken);
+        if (root is not { IsStoreRoot: true })
+        {
+            root = await metadata.SearchCredentialsAsync(static key => key.IsStoreRoot, cancellationToken);
+        }
+
+        if (root is null || FindChangedKey(root) is not { } key)
+        {
+            return null;
+        }
+
+        return $"{key} ({options.OriginOf(key)}) has no effect, because a read-only server cannot replace the store's root credentials, which would "
+            + "keep working. Start once with 'server.read_only: false' to replace them, or configure the store's own credentials.";
+    }
+
+    private string? FindChangedKey(CredentialRecord root)
+    {
+        if (IsSet("auth.access_key") && root.AccessKey != options.Auth.AccessKey)
+        {
+            return "auth.access_key";
+        }
+
+        try
+        {
+            return IsSet("auth.secret_key") && HasOtherSecret(root) ? "auth.secret_key" : null;
+        }
+        catch (RootKeyException)
+        {
+            // A corrupt record admits nobody, and other keys must be able to rescue the data.
+            return null;
+        }
+    }
+
     private bool HasOtherSecret(CredentialRecord root) =>
         Encoding.UTF8.GetString(
             rootKey.Unwrap(root.WrappedSecret.Span, StoreCredentialLookup.ContextOf(root.AccessKey))

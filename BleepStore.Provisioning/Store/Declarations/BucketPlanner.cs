@@ -194,6 +194,7 @@ internal sealed class BucketPlanner(
     // lifecycle rule could delete them.
     private DeclaredBucket QuotaOnly(DeclaredBucket declared, BucketRecord bucket)
     {
+        SkippedProtections.RejectForeign(scope, declared, bucket, plan);
         var settings = declared.Settings;
         var others = settings.Configurations.Keys.Where(name => name != BucketQuota.Configuration).ToList();
         if (
@@ -342,6 +343,7 @@ internal sealed class BucketPlanner(
                 return WithPolicy(settings, rest);
             }
 
+            SkippedProtections.RejectLostDenies(scope, declared, bound, stored, obstacle, plan);
             return settings with
             {
                 Configurations = settings.Configurations.Remove(BucketAccess.PolicyName),

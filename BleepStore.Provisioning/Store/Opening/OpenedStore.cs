@@ -45,9 +45,6 @@ internal sealed record OpenedStore(
     /// </summary>
     public ILoggerFactory? Loggers { get; init; }
 
-    /// <summary>See <see cref="PublicAclDefault"/>.</summary>
-    public bool IgnoresPublicAclsByDefault { get; init; }
-
     /// <summary>Null unless a newer configuration has kept this server's own from being applied.</summary>
     public StoreSeeding? DeferredSeeding { get; init; }
 

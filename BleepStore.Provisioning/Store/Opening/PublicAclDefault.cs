@@ -9,7 +9,7 @@ namespace BleepStore.Provisioning.Store;
 
 /// <summary>
 /// Records what <c>server.public_acls: auto</c> means for a store. The first start in the MinIO compatibility mode decides: a store without
-/// buckets ignores public ACLs, and any other store keeps honoring them.
+/// buckets ignores public ACLs, and any other store needs the operator's choice.
 /// </summary>
 /// <remarks>The decision is a tag of the root identity. Unlike a store property, the tag is included in backups and exports.</remarks>
 internal static class PublicAclDefault
@@ -27,9 +27,7 @@ internal static class PublicAclDefault
     )
     {
         // Read the buckets first. If another server has just created them in a new store, its decision is then visible too.
-        var isNew = (
-            await metadata.ListBucketsAsync(ownerId: null, prefix: "", after: null, limit: 1, cancellationToken)
-        ).IsEmpty;
+        var isNew = await HasNoBucketsAsync(metadata, cancellationToken);
         if (await FindAsync(metadata, rootId, cancellationToken) is not null)
         {
             return;
@@ -52,22 +50,37 @@ internal static class PublicAclDefault
         }
         catch (MetadataFullException)
         {
-            // A full store must still start. Without a decision, it honors public ACLs.
+            // A full store must still start. The next start records the decision.
         }
     }
 
-    /// <summary>Returns true if the server is in the MinIO compatibility mode and the store ignores public ACLs by default.</summary>
-    public static async Task<bool> IsIgnoreAsync(
+    /// <summary>Returns an error if the server is in the MinIO compatibility mode, and neither the store nor the settings decide.</summary>
+    public static async Task<string?> FindRefusalAsync(
         IMetadataStore metadata,
         BleepStoreOptions options,
         CancellationToken cancellationToken
-    ) =>
-        options.Server.Compatibility == Compatibility.Minio
-        && await FindAsync(
-            metadata,
-            (await RootAccount.ResolveAsync(metadata, options.Auth.AccessKey, cancellationToken)).Id,
-            cancellationToken
-        ) == Ignore;
+    )
+    {
+        if (options.Server is not { Compatibility: Compatibility.Minio, PublicAcls: PublicAclSetting.Auto })
+        {
+            return null;
+        }
+
+        var isNew = await HasNoBucketsAsync(metadata, cancellationToken);
+        var root = await RootAccount.ResolveAsync(metadata, options.Auth.AccessKey, cancellationToken);
+        var decision = await FindAsync(metadata, root.Id, cancellationToken);
+        if (decision == Ignore || (decision is null && isNew))
+        {
+            return null;
+        }
+
+        return $"server.compatibility ({options.OriginOf("server.compatibility")}) is minio, and MinIO ignores public ACLs, but this store has "
+            + "honored them so far. Write 'server.public_acls: ignore' to keep uploads with an ACL such as public-read private, "
+            + "or 'server.public_acls: honor' to keep them public.";
+    }
+
+    private static async Task<bool> HasNoBucketsAsync(IMetadataStore metadata, CancellationToken cancellationToken) =>
+        (await metadata.ListBucketsAsync(ownerId: null, prefix: "", after: null, limit: 1, cancellationToken)).IsEmpty;
 
     private static async Task<string?> FindAsync(
         IMetadataStore metadata,

@@ -237,15 +237,11 @@ internal static class StoreOpener
         try
         {
             var rootKey = await OpenRootKeyAsync(options, environment, store.Metadata, cancellationToken);
+            await StoreRefusals.RequireNoneAsync(store.Metadata, rootKey, options, cancellationToken);
             return new OpenedStore(store.Metadata, store.Storage, store.Metadata.StoreId, store.Boot, rootKey)
             {
                 Ownership = store.Ownership,
                 Disks = store.Disks,
-                IgnoresPublicAclsByDefault = await PublicAclDefault.IsIgnoreAsync(
-                    store.Metadata,
-                    options,
-                    cancellationToken
-                ),
             };
         }
         catch
@@ -365,8 +361,14 @@ internal static class StoreOpener
                 && !rootKey.Includes(needed)
             )
             {
+                var isDerived = fromEnvironment == ClusterNode.DeriveRootKey(options.Cluster.Secret);
+                if (isDerived && !options.Server.IsReadOnly && ReadKeyFile(options)?.Includes(needed) == true)
+                {
+                    ClusterKeyFile.Mark(options);
+                }
+
                 var remedy =
-                    fromEnvironment == ClusterNode.DeriveRootKey(options.Cluster.Secret)
+                    isDerived
                         ? "If you changed cluster.secret, set cluster.previous_secret to its old value."
                         : $"This node takes its key from {(string.IsNullOrEmpty(fromEnvironment) ? options.RootKeyPath : EncryptionOptions.RootKeyVariable)}. "
                             + "All nodes must use the same key.";
@@ -415,6 +417,9 @@ internal static class StoreOpener
         await storageFactory.ClaimAsync(storeId, boot.Boot, cancellationToken);
         return boot;
     }
+
+    private static RootKey? ReadKeyFile(BleepStoreOptions options) =>
+        File.Exists(options.RootKeyPath) ? RootKeyFile.Open(options.RootKeyPath, fromEnvironment: null, mayCreate: false) : null;
 
     private static bool IsExpected(Exception e) =>
         e

@@ -105,6 +105,7 @@ internal sealed class StoreStartup(
     )
     {
         StartupChecks.RequireUsableMetadata(options);
+        NewStoreChecks.Require(options);
         await using var conversion = await BeginClusterConversionAsync(options);
         var startup = new StoreStartup(options, environment, conversion);
         try
@@ -156,13 +157,11 @@ internal sealed class StoreStartup(
         await FinishKeyRotationAsync(store, cancellationToken);
         await DetectCopyAsync(store, cancellationToken);
         store = await SeedAsync(store, cancellationToken);
+        await ConfigurationFileRecord.SaveAsync(metadata, options, environment.Time, cancellationToken);
         store.Protection?.RequireLog();
         await RenewOwnershipUnlessConvertingAsync(store, cancellationToken);
         await CheckTiersAsync(store.Tiers, TierWait, TimeProvider.System, cancellationToken);
-        return store with
-        {
-            IgnoresPublicAclsByDefault = await PublicAclDefault.IsIgnoreAsync(metadata, options, cancellationToken),
-        };
+        return store;
     }
 
     private static async Task<ClusterConversion?> BeginClusterConversionAsync(BleepStoreOptions options) =>
@@ -189,7 +188,11 @@ internal sealed class StoreStartup(
         // The cluster node gets its own loggers, because it starts before the server's loggers exist and stops after they are disposed.
         var hasBlobs = await new DiskLocations(options).HasStoreAsync(cancellationToken);
         var loggers = environment.CreateLoggers(options);
-        settings = settings with { Jobs = environment.Jobs };
+        settings = settings with
+        {
+            Jobs = environment.Jobs,
+            BeforeFoundingAlone = () => NewStoreChecks.RequireFirstStart(options.Cluster, environment.Variables),
+        };
         _cluster = await ClusterNode.StartAsync(
             settings,
             hasBlobs,
@@ -276,6 +279,7 @@ internal sealed class StoreStartup(
         var rootKey = await StoreOpener.OpenRootKeyAsync(options, environment, metadata, cancellationToken);
         var auth = new AuthSettingsValidator(metadata, rootKey, options);
         await auth.ValidateAsync(cancellationToken);
+        await StoreRefusals.RequireNoneAsync(metadata, rootKey, options, cancellationToken);
         _changesSharedRoot = metadata.IsShared && await auth.ChangesRootAsync(cancellationToken);
         return rootKey;
     }

@@ -75,6 +75,7 @@ internal static class FormRequest
             Headers = headers,
             Host = request.Host,
             RemoteAddress = request.RemoteAddress,
+            Origin = request.Origin,
             IsTls = request.IsTls,
             TlsVersion = request.TlsVersion,
             Bucket = request.Bucket,

@@ -1,4 +1,3 @@
-using System.Net;
 using System.Text;
 using BleepStore.S3.Authentication.Forms;
 using BleepStore.S3.Wire.Bodies;
@@ -426,22 +425,20 @@ internal sealed partial class VerifiedRequest
                 );
             }
 
-            // The default secret is publicly known, so check the client address on every request. Checking the listen address at startup is
+            // The default secret is publicly known, so check the client on every request. Checking the listen address at startup is
             // not enough, because a reverse proxy can expose a loopback listener to remote clients.
-            if (credential.HasDefaultSecret && !options.AllowDefaultCredentials && !IsFromLoopback(request))
+            if (credential.HasDefaultSecret && !options.AllowDefaultCredentials && request.Origin != ClientOrigin.Local)
             {
                 throw new S3Exception(
                     S3Errors.AccessDenied.WithMessage(
-                        "The default credentials are accepted only from loopback addresses. Set auth.access_key and auth.secret_key on the server."
+                        $"The default credentials are accepted only from loopback clients on the server's host. {LocalClients.Explain(request.Origin)} "
+                            + "Set auth.access_key and auth.secret_key on the server."
                     )
                 );
             }
 
             return credential;
         }
-
-        private static bool IsFromLoopback(IncomingRequest request) =>
-            request.RemoteAddress is not null && IPAddress.IsLoopback(request.RemoteAddress);
 
         private VerifiedRequest Anonymous(IncomingRequest request)
         {

@@ -44,13 +44,7 @@ internal sealed class PutBucketNotificationConfiguration(
         var notification = (parser ?? NotificationConfiguration.Document).Parse(
             await BucketConfigurations.ReadBodyAsync(request, requireChecksum: false, cancellationToken)
         );
-        if (
-            !string.Equals(
-                request.Header("x-amz-skip-destination-validation"),
-                "true",
-                StringComparison.OrdinalIgnoreCase
-            ) && FindUnknownDestinations(notification, request).ToList() is { Count: > 0 } unknown
-        )
+        if (FindUnknownDestinations(notification, request).ToList() is { Count: > 0 } unknown)
         {
             return CreateValidationError(unknown);
         }
@@ -84,12 +78,16 @@ internal sealed class PutBucketNotificationConfiguration(
             && rule.Events.All(other.Events.Contains)
         );
 
+    private static bool SkipsValidation(S3Request request) =>
+        string.Equals(request.Header("x-amz-skip-destination-validation"), "true", StringComparison.OrdinalIgnoreCase);
+
     private IEnumerable<(string Arn, string Why)> FindUnknownDestinations(
         NotificationConfiguration notification,
         S3Request request
     ) =>
         events
             .FindUnknown(notification, request.Bucket)
+            .Where(target => !SkipsValidation(request) || events.IsReserved(target, request.Bucket))
             .Where(target => !IsStored(target, request))
             .Select(target =>
                 (

@@ -170,6 +170,7 @@ internal sealed class WebsiteHandler(
             Headers = headers,
             Host = request.Host,
             RemoteAddress = request.RemoteAddress,
+            Origin = request.Origin,
             IsTls = request.IsTls,
             TlsVersion = request.TlsVersion,
             Bucket = request.Bucket,

@@ -60,6 +60,9 @@ internal abstract class ConditionKeyResolver(
 
     public virtual bool IsDeferred(string key) => false;
 
+    // Behind an untrusted proxy on this host, every client has the loopback address.
+    public bool IsUnreliable(string key) => request is { Origin: ClientOrigin.UntrustedProxy } && key == "aws:sourceip";
+
     public static ImmutableArray<string> Of(string? value) => value is null ? [] : [value];
 
     /// <summary>Returns the values of a tag. Condition keys are case-insensitive but S3's tag keys are not, so an exact match wins.</summary>

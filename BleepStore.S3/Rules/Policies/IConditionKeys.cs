@@ -14,6 +14,9 @@ internal interface IConditionKeys
 
     /// <summary>Returns true if the key's value is not known yet, and a later decision will test it.</summary>
     bool IsDeferred(string key) => false;
+
+    /// <summary>Returns true if the key's value may be wrong, so that a condition on it must count against the request.</summary>
+    bool IsUnreliable(string key) => false;
 }
 
 /// <summary>An empty set of condition keys, for evaluating a policy without a request.</summary>

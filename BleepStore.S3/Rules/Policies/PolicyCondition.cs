@@ -28,6 +28,11 @@ internal sealed record PolicyCondition(ConditionOperator Operator, string Key, I
             return false;
         }
 
+        if (evaluation.IsUnreliable(Key))
+        {
+            return Effect == PolicyEffect.Deny;
+        }
+
         var found = evaluation.Find(Key);
         if (Operator.Comparison == Comparison.Null)
         {

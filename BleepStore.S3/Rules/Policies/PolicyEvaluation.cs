@@ -18,6 +18,9 @@ internal sealed class PolicyEvaluation(IConditionKeys keys)
     /// <inheritdoc cref="IConditionKeys.IsDeferred"/>
     public bool IsDeferred(string key) => keys.IsDeferred(key);
 
+    /// <inheritdoc cref="IConditionKeys.IsUnreliable"/>
+    public bool IsUnreliable(string key) => keys.IsUnreliable(key);
+
     /// <summary>Returns the values of a condition key. Each key is resolved once, because that can involve parsing the request body.</summary>
     public ImmutableArray<string> Find(string key)
     {

@@ -143,6 +143,10 @@ internal sealed class StatementFinder(PolicyRequest decided)
         {
             note = $" ({invalid}; an invalid value counts against the request)";
         }
+        else if (_request.Keys.IsUnreliable(condition.Key))
+        {
+            note = " (the address of a proxy that is not in server.trusted_proxies, which counts against the request)";
+        }
 
         return $"{condition.Spelling.Operator} {LogText.Quote(condition.Spelling.Key)} lists {expected}, and the request has {actual}{note}";
     }

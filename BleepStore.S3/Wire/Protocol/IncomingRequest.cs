@@ -34,6 +34,8 @@ internal sealed record IncomingRequest
     /// <summary>The client's address, or null if unknown. Behind a trusted proxy, this is the address that the proxy reports.</summary>
     public IPAddress? RemoteAddress { get; init; }
 
+    public ClientOrigin Origin { get; init; }
+
     /// <summary>True when the client's connection is encrypted.</summary>
     public bool IsTls { get; init; }
 

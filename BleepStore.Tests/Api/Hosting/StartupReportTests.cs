@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using BleepStore.Api.Hosting;
+using BleepStore.Configuration;
 using BleepStore.Configuration.Values;
 using BleepStore.Tests.Support.Servers;
 
@@ -161,20 +162,19 @@ public sealed class StartupReportTests : IDisposable
     }
 
     [Fact]
-    public async Task A_read_only_server_reports_default_keys_that_its_configuration_does_not_replace()
+    public async Task A_read_only_server_does_not_start_with_root_credentials_that_it_cannot_apply()
     {
         await StartAsync(hasTerminal: false, options => options.DataDirectory = _directory.Path);
 
-        var start = await StartAsync(hasTerminal: false, options =>
+        var error = await Should.ThrowAsync<ConfigurationException>(() => StartAsync(hasTerminal: false, options =>
         {
             options.DataDirectory = _directory.Path;
             options.Set("server.read_only", "true").Set("server.host", "*");
             options.Set("auth.access_key", "my-own-key").Set("auth.secret_key", OwnSecret);
-        });
+        }));
 
-        start.LineWith("secret bleepstore-secret").ShouldContain("Anyone on this host has full access");
-        start.Says("configuration do not work").ShouldBeTrue();
-        start.Says(OwnSecret).ShouldBeFalse();
+        error.Message.ShouldContain("a read-only server cannot replace the store's root credentials");
+        error.Message.ShouldNotContain(OwnSecret);
     }
 
     private static async Task<Start> StartAsync(bool hasTerminal, Action<TestServerOptions> configure)

@@ -29,7 +29,6 @@ public sealed class ChartSettingsTests(KubernetesApi api) : IClassFixture<Kubern
     )]
     [InlineData(Monitor, "credentials: .*key: metrics-token")]
     [InlineData(Monitor + "\nimage: {tag: 0.9.0}", "credentials: .*key: metrics-token")]
-    [InlineData(Monitor + "\nauth: {existingSecret: a}", "credentials: .*key: admin-token")]
     [InlineData(Monitor + "\nauth: {existingSecret: a, metricsTokenKey: own}", "credentials: .*key: .own.")]
     public async Task The_values_reach_the_manifests(string values, string expected) =>
         (await api.HelmAsync(values, "template", HelmRelease.Name, HelmRelease.Chart, "--values=-")).ShouldMatch(

@@ -65,6 +65,17 @@ public sealed class HelmValuesTests(KubernetesApi api) : IClassFixture<Kubernete
     )]
     [InlineData(
         """
+            auth: {existingSecret: own}
+            monitoring: {serviceMonitor: {enabled: true}}
+            config: {encryption: {root_key_file: /mnt/root.key}}
+            backup: {interval: 6h}
+            """,
+        "requires auth.metricsTokenKey",
+        "Remove config.encryption.root_key_file",
+        "backup.interval requires"
+    )]
+    [InlineData(
+        """
             mode: cluster
             cluster: {replicas: 8}
             persistence: {existingClaim: shared, drives: {count: 2}}

@@ -160,7 +160,6 @@ internal sealed class FormatFixture : IDisposable
     public Dictionary<string, string?> GetSettings(string folder = "") =>
         new()
         {
-            ["BLEEPSTORE__METADATA__LOCAL__ROOT_DIR"] = Join(folder, "metadata"),
             ["BLEEPSTORE__METADATA__SQLITE__PATH"] = Join(folder, "metadata", "metadata.db"),
             ["BLEEPSTORE__STORAGE__LOCAL__ROOT_DIR"] = Join(folder, "objects"),
             ["BLEEPSTORE__ENCRYPTION__ALLOW_CUSTOMER_KEYS_OVER_HTTP"] = "true",

@@ -574,7 +574,7 @@ KINDS = {
     'pool': lambda data: make_embedded(data, POOL),
     'tiered-pool': make_tiered_pool,
     'compressed-pool': make_compressed_pool,
-    'journal': lambda data: make_embedded(data, {'metadata.engine': 'local'}),
+    'journal': lambda data: make_embedded(data, {'metadata.engine': 'local', 'metadata.local.root_dir': 'metadata'}),
     'sqlite-storage': lambda data: populate(data, {'storage.backend': 'sqlite', 'storage.sqlite.path': 'blobs.db'}),
     'gateway': lambda data: make_gateway(data, {'storage.aws.naming': 'key'}),
     'postgres': make_postgres,

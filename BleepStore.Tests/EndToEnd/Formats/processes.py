@@ -6,7 +6,7 @@ PORT, VAULT_PORT, LDAP_PORT = 20900, 20919, 20921
 URL = f'http://127.0.0.1:{PORT}'
 SETTINGS = {
     'server.admin_port': 'off', 'storage.min_free': '0', 'storage.local.pack_threshold': '16KiB', 'encryption.allow_customer_keys_over_http': 'true',
-    'metadata.sqlite.path': 'metadata/metadata.db', 'metadata.local.root_dir': 'metadata', 'storage.local.root_dir': 'objects',
+    'metadata.sqlite.path': 'metadata/metadata.db', 'storage.local.root_dir': 'objects',
 }
 DIRECTORY = """\
 dn: dc=example,dc=com

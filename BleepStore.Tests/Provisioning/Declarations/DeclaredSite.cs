@@ -1,7 +1,10 @@
 using System.Text.Json.Nodes;
 using BleepStore.Api.CommandLine;
+using BleepStore.Metadata.Commands;
+using BleepStore.Provisioning.Store;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Servers;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Provisioning.Declarations;
 
@@ -53,7 +56,22 @@ internal sealed class DeclaredSite : IAsyncDisposable
 
     public Task StartAsync(string yaml = "") => RestartAsync(Write("bleepstore.yaml", yaml));
 
-    public Task StartWithoutFileAsync() => RestartAsync(file: null);
+    /// <summary>Starts without a file, as a store can that has no record of one, such as a restored store.</summary>
+    public async Task StartWithoutFileAsync()
+    {
+        const string Name = "configuration.file";
+        var metadata = Server.Services.GetRequiredService<OpenedStore>().Metadata;
+        var token = TestContext.Current.CancellationToken;
+        var forget = new UpdateProperty
+        {
+            Time = TimeProvider.System.GetUtcNow(),
+            Name = Name,
+            Expected = await metadata.FindPropertyAsync(Name, token),
+            Value = null,
+        };
+        await metadata.ExecuteAsync(forget, token);
+        await RestartAsync(file: null);
+    }
 
     public async Task<JsonNode> ReadStatusAsync() =>
         JsonNode.Parse((await RunAsync(Server, "status", "--json")).Output)!;

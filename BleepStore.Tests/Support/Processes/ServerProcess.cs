@@ -286,6 +286,10 @@ internal sealed class ServerProcess : IAsyncDisposable
             else
                 environment[name] = value;
         }
+
+        // A test's cluster may begin with a single node.
+        if (environment.ContainsKey("BLEEPSTORE__CLUSTER__ENABLED"))
+            environment.TryAdd("BLEEPSTORE_NEW_CLUSTER", "true");
     }
 
     private bool TryReadReadyFile()

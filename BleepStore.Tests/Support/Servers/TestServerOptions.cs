@@ -28,8 +28,9 @@ public sealed class TestServerOptions
     /// <summary>The clock.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;
 
-    /// <summary>Environment variables that the server sees.</summary>
-    internal Dictionary<string, string> Variables { get; } = new(StringComparer.Ordinal);
+    /// <summary>Environment variables that the server sees. By default, a cluster may begin with a single node.</summary>
+    internal Dictionary<string, string> Variables { get; } =
+        new(StringComparer.Ordinal) { [EnvironmentSettings.NewClusterVariable] = "true" };
 
     /// <summary>True if <see cref="Variables"/> select the engines and their directories.</summary>
     internal bool HasOwnStore { get; set; }

@@ -22,7 +22,7 @@ fullnameOverride: ""
 auth:
   # A Secret with the root credentials in access-key and secret-key, and optionally admin-token. If empty, the chart generates a Secret.
   existingSecret: ""
-  # The key of existingSecret that holds a token for Prometheus, such as metrics-token. If empty, Prometheus gets its admin-token.
+  # The key of existingSecret that holds a token for Prometheus, such as metrics-token. The ServiceMonitor requires it.
   metricsTokenKey: ""
 
 keys:

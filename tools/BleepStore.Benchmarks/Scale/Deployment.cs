@@ -349,6 +349,7 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
             ["TMPDIR"] = home,
             ["AWS_EC2_METADATA_DISABLED"] = "true",
             ["BLEEPSTORE_ROOT_KEY"] = RootKey,
+            ["BLEEPSTORE_NEW_CLUSTER"] = "true",
         };
         if (TrustedCertificateFile is not null)
         {

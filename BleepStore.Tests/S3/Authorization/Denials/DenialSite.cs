@@ -47,6 +47,9 @@ internal sealed class DenialSite(TestServer server, Sender ann, TimeProvider tim
         var server = await TestServer.StartAsync(options =>
         {
             options.AddUser(Other.AccessKey, Other.Secret, id: "other");
+
+            // The tests send the root's requests through proxies and under other host names.
+            options.Set("auth.allow_default_credentials", "true");
             configure?.Invoke(options);
             time = options.Time;
         });

@@ -139,7 +139,7 @@ public sealed class PartialDirectoryTests
         await using var ldap = await OpenLdapServer.StartAsync();
         await empty.RestartAsync($"access to dn.subtree={People} by * none");
         await using var site = await LdapSite.StartAsync(ldap.Configure, options =>
-            options.Set("auth.ldap.servers", $"{empty.Url},{ldap.Url}").Set("auth.ldap.start_tls", "false")
+            options.Set("auth.ldap.servers", $"{empty.Url},{ldap.Url}").Set("auth.ldap.start_tls", "false").Remove("auth.ldap.ca_file")
         );
         await site.AllowAsync("--group", Editors);
         var ann = await site.SignInAsync("ann");
@@ -179,6 +179,7 @@ public sealed class PartialDirectoryTests
                 options
                     .Set("auth.ldap.servers", catalog.Url)
                     .Set("auth.ldap.start_tls", "false")
+                    .Remove("auth.ldap.ca_file")
                     .Set("auth.ldap.domain_controllers", controller.Url)
             )
         )

@@ -9,7 +9,7 @@ metadata:
     {{- if include "bleepstore.isStopped" . }}
     bleepstore/maintenance: stopped
     {{- else if include "bleepstore.isSingleNode" . }}
-    # Restarts the first pod once it has peers again. Until then, it would start an empty store if it lost its volume.
+    # Restarts the first pod once it has peers again. Until then, it could not rejoin them if it lost its volume.
     bleepstore/maintenance: single-node
     {{- end }}
     {{- with .Values.podAnnotations }}

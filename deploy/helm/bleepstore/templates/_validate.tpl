@@ -61,6 +61,13 @@ mode={{ .Values.mode }}{{ if eq .Values.mode "cluster" }}, cluster.domain={{ .Va
 {{- if and .Values.auth.metricsTokenKey (not .Values.auth.existingSecret) -}}
   {{- println "auth.metricsTokenKey requires auth.existingSecret." -}}
 {{- end -}}
+{{- $monitor := .Values.monitoring.serviceMonitor -}}
+{{- if and $monitor.enabled .Values.auth.existingSecret (not .Values.auth.metricsTokenKey) (not (dig "endpoint" "authorization" "" $monitor)) -}}
+  {{- println "monitoring.serviceMonitor with auth.existingSecret requires auth.metricsTokenKey. Add a key with a new random token to that Secret, and name it there." -}}
+{{- end -}}
+{{- if dig "encryption" "root_key_file" "" .Values.config -}}
+  {{- printf "Remove config.encryption.root_key_file. The root key is root-key in the Secret %s." (include "bleepstore.keysSecret" .) | println -}}
+{{- end -}}
 {{- if has (dig "server" "host" "" .Values.config) (list "127.0.0.1" "::1" "localhost") -}}
   {{- println "Remove config.server.host. Probes and Services cannot reach a loopback address." -}}
 {{- end -}}
@@ -97,6 +104,10 @@ mode={{ .Values.mode }}{{ if eq .Values.mode "cluster" }}, cluster.domain={{ .Va
 {{- $backup := dig "backup" "s3" (dict) .Values.AsMap -}}
 {{- if gt (list $backup.url (dig "backup" "existingClaim" "" .Values.AsMap) (dig "backup" "target" "" .Values.config) | compact | len) 1 -}}
   {{- println "Set only one of backup.existingClaim, backup.s3.url and config.backup.target." -}}
+{{- end -}}
+{{- $schedule := dig "backup" (dict) (include "bleepstore.config" . | fromYaml) -}}
+{{- if and (not (has ($schedule.interval | default 0 | toString) (list "0" "0s"))) (not (or $schedule.target .Values.extraEnv .Values.extraEnvFrom)) -}}
+  {{- println "backup.interval requires backup.existingClaim, backup.s3.url or config.backup.target." -}}
 {{- end -}}
 {{- if and (or $backup.endpoint $backup.region $backup.existingSecret) (not $backup.url) -}}
   {{- println "The backup.s3 values require backup.s3.url." -}}
