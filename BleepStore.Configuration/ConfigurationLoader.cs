@@ -219,7 +219,9 @@ internal static class ConfigurationLoader
         new SettingScopes(options, settings, environment).Check();
         MissingProtections.Check(options, settings, environment);
         var undeclared = AccountLists.Check(options, settings);
-        var variables = UnknownVariables.Find(environment, settings).ToLookup(remark => remark.IsRefusal, remark => remark.Text);
+        var variables = UnknownVariables
+            .Find(environment, settings)
+            .ToLookup(remark => remark.IsRefusal, remark => remark.Text);
         ImmutableArray<string> warnings = [.. variables[false]];
 
         // After an error, a key may only seem to have no effect. A mistaken variable may be the error's cause.
@@ -238,9 +240,6 @@ internal static class ConfigurationLoader
                 KeyWarnings = settings.Warnings,
                 UndeclaredAccounts = undeclared,
             }
-            : throw new ConfigurationException([.. errors, .. warnings])
-            {
-                MissingSettings = settings.MissingSettings,
-            };
+            : throw new ConfigurationException([.. errors, .. warnings]) { MissingSettings = settings.MissingSettings };
     }
 }

@@ -156,7 +156,9 @@ internal sealed class SettingScopes(
         [
             .. Always(section, "endpoints"),
             .. Each(section, "prefix username", withoutEndpoints),
-            .. credentials.Select(name => Protective($"{section}.{name}", withoutEndpoints, $"Set {section}.endpoints")),
+            .. credentials.Select(name =>
+                Protective($"{section}.{name}", withoutEndpoints, $"Set {section}.endpoints")
+            ),
             Protective(section + ".password", withoutUser, $"Write '{section}.username: NAME'"),
             Protective(section + ".ca_file", withoutTls, UseHttps),
             Protective(section + ".cert_file", withoutTls, UseHttps),
@@ -212,7 +214,11 @@ internal sealed class SettingScopes(
                 "disk_timeout repair_rate direct_writes metadata_snapshot_interval metadata_log metadata_log_disks",
                 If(storage.Backend != StorageBackend.Local, otherBackend)
             ),
-            Protective("storage.metadata_log", If(storage.HasMetadataLog, withoutSnapshots), "Write 'storage.metadata_snapshot_interval: 30d'"),
+            Protective(
+                "storage.metadata_log",
+                If(storage.HasMetadataLog, withoutSnapshots),
+                "Write 'storage.metadata_snapshot_interval: 30d'"
+            ),
             Unless(
                 "storage.metadata_log_disks",
                 withoutSnapshots ?? If(!storage.HasMetadataLog, "storage.metadata_log is false")
@@ -297,7 +303,11 @@ internal sealed class SettingScopes(
         return
         [
             .. Always("backup", "target use_managed_identity"),
-            Protective("backup.interval", If(backup.Interval > TimeSpan.Zero && !backup.IsScheduled, cause), "Write 'backup.target: PATH'"),
+            Protective(
+                "backup.interval",
+                If(backup.Interval > TimeSpan.Zero && !backup.IsScheduled, cause),
+                "Write 'backup.target: PATH'"
+            ),
             Unless("backup.keep", If(backup.Keep > 0, unscheduled)),
             Unless("backup.rate", If(backup.Rate > 0, unscheduled)),
             Section("lifecycle", If(!options.Lifecycle.IsEnabled, "lifecycle.enabled is false")),

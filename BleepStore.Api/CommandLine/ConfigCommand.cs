@@ -26,7 +26,8 @@ internal sealed class ConfigCommand(CommandBuilder cli)
             "check",
             "Validate the configuration and print the effective settings, without secrets. On a terminal, omits the defaults. Exits 2 if the configuration is invalid.",
             [.. _serve.All.Where(option => option.Name != "--ready-file"), _json],
-            async (parsed, token) => await PrintAsync(await CheckAsync(_serve.Read(parsed, cli.Environment), token), parsed.GetValue(_json))
+            async (parsed, token) =>
+                await PrintAsync(await CheckAsync(_serve.Read(parsed, cli.Environment), token), parsed.GetValue(_json))
         );
         _serve.AddDirectoryArgument(check);
         return new Command("config", "Check, apply and export the configuration.")
@@ -38,7 +39,10 @@ internal sealed class ConfigCommand(CommandBuilder cli)
         };
     }
 
-    private static async Task<ConfigCheckResult> CheckAsync(ServeArguments arguments, CancellationToken cancellationToken)
+    private static async Task<ConfigCheckResult> CheckAsync(
+        ServeArguments arguments,
+        CancellationToken cancellationToken
+    )
     {
         try
         {

@@ -85,7 +85,13 @@ internal sealed partial class ForwardedHeadersResolver(
         request.Scheme = scheme;
         request.Headers.Host = host;
         var alternates = GetAlternateHosts(host, received, forwarded, port);
-        context.Features.Set(new ForwardedFeature(alternates, NamesClient: chain.Addresses.Length > 0, HasUntrustedHop: hops < chain.Addresses.Length));
+        context.Features.Set(
+            new ForwardedFeature(
+                alternates,
+                NamesClient: chain.Addresses.Length > 0,
+                HasUntrustedHop: hops < chain.Addresses.Length
+            )
+        );
     }
 
     // Returns other Host values that the client may have signed. A proxy may have stripped the port or substituted its own host name.

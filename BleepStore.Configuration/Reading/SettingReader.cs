@@ -327,7 +327,8 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     /// <summary>Returns the keys that the operator has set at or below the given one, with their sources. A list counts as one key.</summary>
     public IEnumerable<(string Key, string? Origin, bool IsBlank)> ListSet(string key) =>
         from leaf in _tree.Leaves
-        where leaf.StartsWith(key, StringComparison.Ordinal) && leaf[key.Length..] is "" or SecretFile.Suffix or ['.', ..]
+        where
+            leaf.StartsWith(key, StringComparison.Ordinal) && leaf[key.Length..] is "" or SecretFile.Suffix or ['.', ..]
         let origin = OriginOf(leaf)
         where origin != MinioSettings.DefaultOrigin && !EnvironmentSettings.IsDefault(origin)
         let below = leaf[key.Length..].Split('.').TakeWhile(part => !int.TryParse(part, out _))

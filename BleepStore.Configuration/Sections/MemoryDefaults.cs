@@ -10,7 +10,8 @@ internal static class MemoryDefaults
 {
     public static MetadataEngine ChooseEngine(SettingReader settings, DataDirectory folder)
     {
-        var isVolatile = settings.Has("storage.backend", "memory") && !settings.Has("storage.memory.persistence", "snapshot");
+        var isVolatile =
+            settings.Has("storage.backend", "memory") && !settings.Has("storage.memory.persistence", "snapshot");
         var isFree = isVolatile && !settings.ListSet("metadata.sqlite").Any() && !folder.HasMetadata;
         return isFree ? MetadataEngine.Memory : MetadataEngine.Sqlite;
     }
@@ -18,7 +19,10 @@ internal static class MemoryDefaults
     public static StorageBackend ChooseBackend(SettingReader settings, DataDirectory folder)
     {
         string[] locations = ["storage.local.root_dir", "storage.disks"];
-        var isFree = settings.Has("metadata.engine", "memory") && !locations.SelectMany(settings.ListSet).Any() && !folder.HasObjects;
+        var isFree =
+            settings.Has("metadata.engine", "memory")
+            && !locations.SelectMany(settings.ListSet).Any()
+            && !folder.HasObjects;
         return isFree ? StorageBackend.Memory : StorageBackend.Local;
     }
 }

@@ -5,7 +5,8 @@ namespace BleepStore.Configuration.Sources;
 /// <summary>Refuses the MinIO variables that turn on a protection which BleepStore lacks (ADR 106). The variables that only tune MinIO cause a warning.</summary>
 internal static class MinioProtections
 {
-    private const string Audit = "Set logging.audit_log, and send that log to your collector (docs/reference/request-logs.md)";
+    private const string Audit =
+        "Set logging.audit_log, and send that log to your collector (docs/reference/request-logs.md)";
     private const string Policies = "Write the plugin's rules as policies (docs/reference/declarations.md)";
 
     /// <exception cref="ConfigurationException">A variable turns on such a protection.</exception>

@@ -159,7 +159,10 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
 
     private void AddAutoEncryption()
     {
-        if (_variables.Find(AutoEncryptionVariable, "MINIO_SSE_AUTO_ENCRYPTION") is not { } flag || MinioVariables.IsOff(flag.Value))
+        if (
+            _variables.Find(AutoEncryptionVariable, "MINIO_SSE_AUTO_ENCRYPTION") is not { } flag
+            || MinioVariables.IsOff(flag.Value)
+        )
         {
             return;
         }

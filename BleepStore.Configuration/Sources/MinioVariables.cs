@@ -65,9 +65,11 @@ internal sealed class MinioVariables
             )
             .Select(variable => variable.Key);
 
-    public static bool IsOn(string? value) => value?.ToUpperInvariant() is "ON" or "TRUE" or "T" or "1" or "YES" or "ENABLED";
+    public static bool IsOn(string? value) =>
+        value?.ToUpperInvariant() is "ON" or "TRUE" or "T" or "1" or "YES" or "ENABLED";
 
-    public static bool IsOff(string? value) => value?.ToUpperInvariant() is "OFF" or "FALSE" or "F" or "0" or "NO" or "DISABLED";
+    public static bool IsOff(string? value) =>
+        value?.ToUpperInvariant() is "OFF" or "FALSE" or "F" or "0" or "NO" or "DISABLED";
 
     /// <summary>Returns a variable's value or null, without counting it as read.</summary>
     public string? Peek(string name) => _values.GetValueOrDefault(name);

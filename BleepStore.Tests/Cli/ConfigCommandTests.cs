@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using BleepStore.Api.CommandLine;
+using BleepStore.Tests.Configuration;
 
 namespace BleepStore.Tests.Cli;
 
@@ -25,6 +26,28 @@ public sealed class ConfigCommandTests
         output.ShouldContain("= https://REDACTED@s3.example/?REDACTED ");
         output.ShouldContain("""storage.aws.prefix = "a\nb" """);
         errors.ShouldContain("warning: queue.redis.consumer_group (bleepstore.yaml:4) has no effect");
+    }
+
+    [Fact]
+    public async Task A_terminal_shows_what_differs_from_the_defaults_and_then_the_problems()
+    {
+        using var file = new TemporaryFile("server: {region: eu-west-1}\nbackup: {keep: 3}");
+        using var data = new TemporaryDirectory();
+        await using StringWriter screen = new();
+
+        var exitCode = await CommandLineApp.RunAsync(
+            ["config", "check", "--config", file.Path, "--data", data.Path],
+            new Dictionary<string, string>(),
+            screen,
+            screen,
+            readAnswer: () => null
+        );
+
+        exitCode.ShouldBe(0);
+        var lines = screen.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        lines
+            .Select(line => line.Split(' ')[0])
+            .ShouldBe(["backup.keep", "data", "server.region", "bleepstore:", "The"], screen.ToString());
     }
 
     [Theory]

@@ -36,7 +36,10 @@ public sealed class AcceptedKeyTests
         "queue: {enabled: true, backend: kafka, kafka: {acks: all, partitions: 3, replication_factor: 1, password: hush}}",
         "queue.kafka.password"
     )]
-    [InlineData("cluster: {enabled: false, node_id: a, peers: [{id: b, addr: 'b:1'}]}", "cluster.node_id cluster.peers")]
+    [InlineData(
+        "cluster: {enabled: false, node_id: a, peers: [{id: b, addr: 'b:1'}]}",
+        "cluster.node_id cluster.peers"
+    )]
     [InlineData(
         Cluster + "advertise_addr: 'a:1', snapshot_interval: 1, bind_port: 2}",
         "cluster.bind_port cluster.snapshot_interval"

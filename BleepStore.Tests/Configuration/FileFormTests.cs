@@ -61,9 +61,14 @@ public sealed class FileFormTests
         "notifications",
         "{QueueConfigurations: [{Filter: {Key: {FilterRules: [{Name: suffix, Value: '${EMPTY}'}]}}}]}"
     )]
-    public void Startup_and_apply_reject_such_a_setting_if_skipping_it_would_lose_copies_or_events(string setting, string value)
+    public void Startup_and_apply_reject_such_a_setting_if_skipping_it_would_lose_copies_or_events(
+        string setting,
+        string value
+    )
     {
-        using var file = new TemporaryFile($"server: {{buckets: [{{name: files, versioning: true, {setting}: {value} }}]}}");
+        using var file = new TemporaryFile(
+            $"server: {{buckets: [{{name: files, versioning: true, {setting}: {value} }}]}}"
+        );
 
         Should.Throw<ConfigurationException>(() => Load(file)).Message.ShouldContain("${EMPTY:-}");
         Should

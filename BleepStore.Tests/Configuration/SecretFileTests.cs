@@ -98,7 +98,10 @@ public sealed class SecretFileTests : IDisposable
     {
         var path = Write(first);
         var queue = key.Split('.') is ["queue", var kind, _] ? $"queue: {{enabled: true, backend: {kind}}}" : "";
-        var options = Load($"{queue}\nmetadata: {{engine: sqlite}}\nstorage: {{backend: local}}", (key.Replace(".", "__", StringComparison.Ordinal) + "_FILE", path));
+        var options = Load(
+            $"{queue}\nmetadata: {{engine: sqlite}}\nstorage: {{backend: local}}",
+            (key.Replace(".", "__", StringComparison.Ordinal) + "_FILE", path)
+        );
 
         File.WriteAllText(path, second);
 

@@ -132,7 +132,9 @@ public sealed class SettingEffectTests
     )
     {
         await using var server = await TestServer.StartAsync(options =>
-            WithHook(options, accounts).Set("queue.enabled", "true").Set("queue.redis.url", $"redis://127.0.0.1:{TestPorts.Allocate()}")
+            WithHook(options, accounts)
+                .Set("queue.enabled", "true")
+                .Set("queue.redis.url", $"redis://127.0.0.1:{TestPorts.Allocate()}")
         );
         var tenant = new TestSigner("tenant", "tenant-secret", server.Region);
         var skip = ("x-amz-skip-destination-validation", skipsValidation);
@@ -147,14 +149,18 @@ public sealed class SettingEffectTests
     public async Task A_stored_rule_of_another_account_keeps_its_events_without_a_list()
     {
         using var directory = new TemporaryDirectory();
-        await using (var before = await TestServer.StartAsync(options => WithHook(options, "*").DataDirectory = directory.Path))
+        await using (
+            var before = await TestServer.StartAsync(options => WithHook(options, "*").DataDirectory = directory.Path)
+        )
         {
             var signer = new TestSigner("tenant", "tenant-secret", before.Region);
             await before.SendAsync("PUT", "/theirs", signer: signer);
             (await before.SendAsync("PUT", "/theirs?notification", Notify("hook"), signer)).Status.ShouldBe(200);
         }
 
-        await using var server = await TestServer.StartAsync(options => WithHook(options, accounts: null).DataDirectory = directory.Path);
+        await using var server = await TestServer.StartAsync(options =>
+            WithHook(options, accounts: null).DataDirectory = directory.Path
+        );
         var tenant = new TestSigner("tenant", "tenant-secret", server.Region);
 
         server.Services.GetRequiredService<TargetAccess>().Allows("hook", "tenant").ShouldBeTrue();

@@ -135,13 +135,21 @@ public sealed class SettingScopeTests
     [InlineData("cluster: {discovery: dns, dns: {name: a}}", "", "cluster.enabled: true")]
     [InlineData("storage: {aws: {bucket: a}}", "", "storage.backend: aws")]
     [InlineData("storage: {sqlite: {path: a}}", "", "storage.backend: sqlite")]
-    [InlineData("", "BLEEPSTORE__STORAGE__AZURE__CONTAINER=abc BLEEPSTORE__STORAGE__BACKEND=", "storage.backend: azure")]
+    [InlineData(
+        "",
+        "BLEEPSTORE__STORAGE__AZURE__CONTAINER=abc BLEEPSTORE__STORAGE__BACKEND=",
+        "storage.backend: azure"
+    )]
     [InlineData("metadata: {postgres: {connection_string: hush}}", "", "metadata.engine: postgres")]
     [InlineData(Node + "\nmetadata: {postgres: {schema: a}}", "", "metadata.engine: postgres")]
     [InlineData("metadata: {dynamodb: {table: abc}}", "", "metadata.engine: dynamodb")]
     [InlineData("queue: {redis: {url: 'redis://:hush@a'}}", "", "queue.enabled: true")]
     [InlineData("queue: {enabled: true, kafka: {brokers: a}}", "", "queue.backend: kafka")]
-    public void A_section_without_its_switch_is_an_error_that_names_the_line_to_write(string yaml, string variables, string line)
+    public void A_section_without_its_switch_is_an_error_that_names_the_line_to_write(
+        string yaml,
+        string variables,
+        string line
+    )
     {
         var error = ListErrors(yaml, variables).ShouldHaveSingleItem();
 
@@ -174,8 +182,14 @@ public sealed class SettingScopeTests
     [InlineData("MINIO_AUDIT_WEBHOOK_ENABLE_A=off MINIO_AUDIT_WEBHOOK_ENDPOINT_A=http://127.0.0.1:1", false)]
     [InlineData("MINIO_AUDIT_KAFKA_BROKERS=127.0.0.1:1", true)]
     [InlineData("MINIO_KMS_AUTO_ENCRYPTION=maybe", true)]
-    [InlineData("MINIO_API_REQUESTS_MAX=100 MINIO_SCANNER_SPEED=slow MINIO_PROMETHEUS_AUTH_TYPE=public MINIO_PORT=tcp://a:1", false)]
-    public void A_MinIO_protection_that_the_server_lacks_is_an_error_only_in_MinIO_mode(string variables, bool isRejected)
+    [InlineData(
+        "MINIO_API_REQUESTS_MAX=100 MINIO_SCANNER_SPEED=slow MINIO_PROMETHEUS_AUTH_TYPE=public MINIO_PORT=tcp://a:1",
+        false
+    )]
+    public void A_MinIO_protection_that_the_server_lacks_is_an_error_only_in_MinIO_mode(
+        string variables,
+        bool isRejected
+    )
     {
         string[] expected = isRejected ? [variables.Split('=')[0]] : [];
 
@@ -200,7 +214,11 @@ public sealed class SettingScopeTests
     [InlineData("storage: {backend: memory}", "metadata.db", "sqlite memory")]
     [InlineData("metadata: {engine: memory}\nstorage: {backend: local}", null, "memory local")]
     [InlineData("storage: {backend: memory, memory: {persistence: snapshot}}", null, "sqlite memory")]
-    public void Memory_on_one_side_selects_it_on_a_side_without_a_source_or_data(string yaml, string? stored, string expected)
+    public void Memory_on_one_side_selects_it_on_a_side_without_a_source_or_data(
+        string yaml,
+        string? stored,
+        string expected
+    )
     {
         using var data = new TemporaryDirectory();
         if (stored is not null)

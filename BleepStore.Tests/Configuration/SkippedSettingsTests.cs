@@ -39,7 +39,9 @@ public sealed class SkippedSettingsTests
     [Theory]
     [InlineData("---\nserver: {port: 1}\n---\n# nothing\n")]
     [InlineData("---\n---\nserver: {port: 1}\n...\n")]
-    [InlineData("server: {port: 1}\ncluster: {enabled: false, node_id: a, peers: ['a=10.0.0.1:9100'], secret_file: absent}")]
+    [InlineData(
+        "server: {port: 1}\ncluster: {enabled: false, node_id: a, peers: ['a=10.0.0.1:9100'], secret_file: absent}"
+    )]
     [InlineData(
         "server: {port: 1}\nqueue: {enabled: false, backend: kafka, max_attempts: 3, kafka: {properties: {linger.ms: 5}}, redis: {url: ''}}"
     )]

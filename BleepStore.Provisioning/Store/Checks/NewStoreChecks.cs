@@ -72,7 +72,10 @@ internal static class NewStoreChecks
         }
 
         // The other kinds only cause a warning. They include the folders that WSL and virtual machines share with their host.
-        if (NetworkFileSystem.FindRemoteKind(NetworkFileSystem.Resolve(directory), mountTable) is { } kind && IsNfsOrSmb(kind))
+        if (
+            NetworkFileSystem.FindRemoteKind(NetworkFileSystem.Resolve(directory), mountTable) is { } kind
+            && IsNfsOrSmb(kind)
+        )
         {
             throw new CommandException(
                 ExitCodes.Usage,
@@ -82,7 +85,8 @@ internal static class NewStoreChecks
         }
     }
 
-    private static bool IsNfsOrSmb(string kind) => kind.ToLowerInvariant() is ['n', 'f', 's', ..] or ['s', 'm', 'b', ..] or "cifs";
+    private static bool IsNfsOrSmb(string kind) =>
+        kind.ToLowerInvariant() is ['n', 'f', 's', ..] or ['s', 'm', 'b', ..] or "cifs";
 
     private static bool IsNew(BleepStoreOptions options)
     {

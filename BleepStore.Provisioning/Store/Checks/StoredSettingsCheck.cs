@@ -33,7 +33,14 @@ internal static class StoredSettingsCheck
                 return [];
             }
 
-            if (options is { Metadata.IsOnDisk: true, Storage: { IsRemote: false, Backend: not StorageBackend.Memory }, Encryption.RootKeyService: null })
+            if (
+                options is
+                {
+                    Metadata.IsOnDisk: true,
+                    Storage: { IsRemote: false, Backend: not StorageBackend.Memory },
+                    Encryption.RootKeyService: null
+                }
+            )
             {
                 await CheckAsync(options, new HostEnvironmentValues { Variables = variables }, cancellationToken);
                 return [];
@@ -53,7 +60,12 @@ internal static class StoredSettingsCheck
         CancellationToken cancellationToken
     )
     {
-        await using var store = await StoreOpener.OpenForCheckAsync(options, mayRepair: false, environment, cancellationToken);
+        await using var store = await StoreOpener.OpenForCheckAsync(
+            options,
+            mayRepair: false,
+            environment,
+            cancellationToken
+        );
 
         // A read-only server never creates a key.
         var readOnly = options with { Server = options.Server with { IsReadOnly = true } };
@@ -65,7 +77,14 @@ internal static class StoredSettingsCheck
         }
 
         var root = await RootAccount.ResolveAsync(store.Metadata, options.Auth.AccessKey, cancellationToken);
-        var scope = new DeclarationScope(store.Metadata, rootKey, options, root.Id, store.Ownership.Clones, environment.Time);
+        var scope = new DeclarationScope(
+            store.Metadata,
+            rootKey,
+            options,
+            root.Id,
+            store.Ownership.Clones,
+            environment.Time
+        );
         if (await new DeclarationApplier(scope).PlanAsync(cancellationToken) is { Errors: [_, ..] errors })
         {
             throw new ConfigurationException([.. errors]);

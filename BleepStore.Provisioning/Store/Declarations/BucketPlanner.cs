@@ -344,10 +344,7 @@ internal sealed class BucketPlanner(
             }
 
             SkippedProtections.RejectLostDenies(scope, declared, bound, stored, obstacle, plan);
-            return settings with
-            {
-                Configurations = settings.Configurations.Remove(BucketAccess.PolicyName),
-            };
+            return settings with { Configurations = settings.Configurations.Remove(BucketAccess.PolicyName) };
         }
 
         return WithPolicy(settings, bound);

@@ -13,7 +13,12 @@ namespace BleepStore.Provisioning.Store.Declarations;
 internal static class SkippedProtections
 {
     /// <summary>Records an error if a protection is declared for a bucket of another account, which gets only its quota.</summary>
-    public static void RejectForeign(DeclarationScope scope, DeclaredBucket declared, BucketRecord bucket, DeclarationPlan plan)
+    public static void RejectForeign(
+        DeclarationScope scope,
+        DeclaredBucket declared,
+        BucketRecord bucket,
+        DeclarationPlan plan
+    )
     {
         if (scope.IsStartup && FindMissing(declared, bucket) is { } setting)
         {
@@ -49,7 +54,11 @@ internal static class SkippedProtections
         var policy = documents.GetValueOrDefault(BucketAccess.PolicyName);
         (string Setting, bool IsMissing)[] protections =
         [
-            ("policy", policy is not null && LacksDeny(policy, bucket.Configurations.GetValueOrDefault(BucketAccess.PolicyName))),
+            (
+                "policy",
+                policy is not null
+                    && LacksDeny(policy, bucket.Configurations.GetValueOrDefault(BucketAccess.PolicyName))
+            ),
             ("encryption", Differs(EncryptionConfiguration.Document.Name)),
             ("notifications", Differs(NotificationConfiguration.Document.Name)),
             ("public_access_block", Differs(PublicAccessBlock.Document.Name)),
@@ -59,7 +68,8 @@ internal static class SkippedProtections
         return Array.Find(protections, protection => protection.IsMissing).Setting;
 
         bool Differs(string name) =>
-            documents.GetValueOrDefault(name) is { } document && document != bucket.Configurations.GetValueOrDefault(name);
+            documents.GetValueOrDefault(name) is { } document
+            && document != bucket.Configurations.GetValueOrDefault(name);
     }
 
     private static bool LacksDeny(string policy, string? stored)
@@ -72,6 +82,8 @@ internal static class SkippedProtections
     {
         var statement = JsonNode.Parse(policy)?["Statement"];
         List<JsonNode?> statements = statement is JsonArray array ? [.. array] : [statement];
-        return statements.FindAll(each => "Deny".Equals(each?["Effect"]?.ToString(), StringComparison.OrdinalIgnoreCase));
+        return statements.FindAll(each =>
+            "Deny".Equals(each?["Effect"]?.ToString(), StringComparison.OrdinalIgnoreCase)
+        );
     }
 }

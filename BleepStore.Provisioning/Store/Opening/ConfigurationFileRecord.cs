@@ -31,7 +31,10 @@ internal static class ConfigurationFileRecord
             return null;
         }
 
-        var lost = string.Join(", ", sections.Split('\n').Except(ListSections(options, originPrefix: ""), StringComparer.Ordinal));
+        var lost = string.Join(
+            ", ",
+            sections.Split('\n').Except(ListSections(options, originPrefix: ""), StringComparer.Ordinal)
+        );
         return lost.Length == 0
             ? null
             : $"The server has no configuration file, but this store's last start took these settings from {path}: {lost}. "

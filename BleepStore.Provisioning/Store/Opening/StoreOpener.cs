@@ -367,11 +367,10 @@ internal static class StoreOpener
                     ClusterKeyFile.Mark(options);
                 }
 
-                var remedy =
-                    isDerived
-                        ? "If you changed cluster.secret, set cluster.previous_secret to its old value."
-                        : $"This node takes its key from {(string.IsNullOrEmpty(fromEnvironment) ? options.RootKeyPath : EncryptionOptions.RootKeyVariable)}. "
-                            + "All nodes must use the same key.";
+                var remedy = isDerived
+                    ? "If you changed cluster.secret, set cluster.previous_secret to its old value."
+                    : $"This node takes its key from {(string.IsNullOrEmpty(fromEnvironment) ? options.RootKeyPath : EncryptionOptions.RootKeyVariable)}. "
+                        + "All nodes must use the same key.";
                 throw new RootKeyException(
                     $"The cluster needs root key {needed}, but the root key in use is {rootKey.Id}. {remedy}"
                 );
@@ -419,7 +418,9 @@ internal static class StoreOpener
     }
 
     private static RootKey? ReadKeyFile(BleepStoreOptions options) =>
-        File.Exists(options.RootKeyPath) ? RootKeyFile.Open(options.RootKeyPath, fromEnvironment: null, mayCreate: false) : null;
+        File.Exists(options.RootKeyPath)
+            ? RootKeyFile.Open(options.RootKeyPath, fromEnvironment: null, mayCreate: false)
+            : null;
 
     private static bool IsExpected(Exception e) =>
         e

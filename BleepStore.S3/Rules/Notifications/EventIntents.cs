@@ -96,11 +96,14 @@ internal sealed class EventIntents(
     /// </summary>
     public IEnumerable<NotificationTarget> FindUnknown(NotificationConfiguration configuration, BucketRecord bucket) =>
         configuration.Targets.Where(target =>
-            !subscribers.Names.Contains(target.Name) || !access.Allows(target.Name, bucket.OwnerId) || IsReserved(target, bucket)
+            !subscribers.Names.Contains(target.Name)
+            || !access.Allows(target.Name, bucket.OwnerId)
+            || IsReserved(target, bucket)
         );
 
     /// <inheritdoc cref="TargetAccess.IsReserved"/>
-    public bool IsReserved(NotificationTarget target, BucketRecord bucket) => access.IsReserved(target.Name, bucket.OwnerId);
+    public bool IsReserved(NotificationTarget target, BucketRecord bucket) =>
+        access.IsReserved(target.Name, bucket.OwnerId);
 
     // Returns the routes (a target name plus a configuration ID) that receive the test event. A route with an empty configuration ID is
     // skipped, because it uses MinIO's event format, which has no test event. So is a missing target, which there is no way to test.

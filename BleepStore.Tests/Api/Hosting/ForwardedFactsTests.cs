@@ -84,7 +84,10 @@ public sealed class ForwardedFactsTests
     public async Task The_host_is_used_verbatim_even_if_it_is_not_a_valid_domain_name(string host)
     {
         await using var server = await TestServer.StartAsync(options =>
-            options.Set("server.trusted_proxies", "127.0.0.1").Set("server.buckets", "named").Set("auth.secret_key", "private-secret")
+            options
+                .Set("server.trusted_proxies", "127.0.0.1")
+                .Set("server.buckets", "named")
+                .Set("auth.secret_key", "private-secret")
         );
         foreach (var forwarded in (string?[])[null, host, ":_x", "xn--9999999999"])
         {

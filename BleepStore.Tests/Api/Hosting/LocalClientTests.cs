@@ -33,13 +33,23 @@ public sealed class LocalClientTests
     [InlineData("s3.test", "X-Forwarded-For: 127.0.0.1", true, false)]
     [InlineData("localhost", "X-Forwarded-Proto: https", true, false)]
     [InlineData("page.example", "Forwarded: for=127.0.0.1;host=localhost", true, false)]
-    public async Task The_default_secret_and_the_metrics_have_the_same_test(string host, string header, bool isTrusted, bool isLocal)
+    public async Task The_default_secret_and_the_metrics_have_the_same_test(
+        string host,
+        string header,
+        bool isTrusted,
+        bool isLocal
+    )
     {
         await using var server = await TestServer.StartAsync(options =>
-            options.Set("server.domains", "s3.test").Set("server.trusted_proxies", isTrusted ? "127.0.0.1" : "192.0.2.1")
+            options
+                .Set("server.domains", "s3.test")
+                .Set("server.trusted_proxies", isTrusted ? "127.0.0.1" : "192.0.2.1")
         );
         var list = Create("/", host, header);
-        new TestSigner(server.AccessKey, server.SecretKey, server.Region).SignHeader(list, TimeProvider.System.GetUtcNow());
+        new TestSigner(server.AccessKey, server.SecretKey, server.Region).SignHeader(
+            list,
+            TimeProvider.System.GetUtcNow()
+        );
 
         var listed = await server.SendAsync(list);
         var metrics = await server.SendAsync(Create("/metrics", host, header));
@@ -73,7 +83,9 @@ public sealed class LocalClientTests
         (await server.SendAsync("PUT", "/files?policy", policy)).Status.ShouldBe(204);
 
         (await server.SendAsync(Create("/files/key", "localhost", header: ""))).Status.ShouldBe(direct);
-        (await server.SendAsync(Create("/files/key", "localhost", "X-Forwarded-For: 192.0.2.7"))).Status.ShouldBe(forwarded);
+        (await server.SendAsync(Create("/files/key", "localhost", "X-Forwarded-For: 192.0.2.7"))).Status.ShouldBe(
+            forwarded
+        );
     }
 
     private static TestRequest Create(string path, string host, string header)

@@ -167,11 +167,11 @@ public sealed class StartupReportTests : IDisposable
         await StartAsync(hasTerminal: false, options => options.DataDirectory = _directory.Path);
 
         var error = await Should.ThrowAsync<ConfigurationException>(() => StartAsync(hasTerminal: false, options =>
-        {
-            options.DataDirectory = _directory.Path;
-            options.Set("server.read_only", "true").Set("server.host", "*");
-            options.Set("auth.access_key", "my-own-key").Set("auth.secret_key", OwnSecret);
-        }));
+            {
+                options.DataDirectory = _directory.Path;
+                options.Set("server.read_only", "true").Set("server.host", "*");
+                options.Set("auth.access_key", "my-own-key").Set("auth.secret_key", OwnSecret);
+            }));
 
         error.Message.ShouldContain("a read-only server cannot replace the store's root credentials");
         error.Message.ShouldNotContain(OwnSecret);

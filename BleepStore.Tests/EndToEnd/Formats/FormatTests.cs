@@ -127,7 +127,13 @@ public sealed class FormatTests
             SharedEngines.Open(new LocalRowStore(fixture.Join("metadata"), SharedEngines.FailTheTest)),
             hasEvents: true
         );
-        await fixture.VerifyUpgradeAsync(new(fixture.GetSettings()) { ["BLEEPSTORE__METADATA__ENGINE"] = "local", ["BLEEPSTORE__METADATA__LOCAL__ROOT_DIR"] = fixture.Join("metadata") });
+        await fixture.VerifyUpgradeAsync(
+            new(fixture.GetSettings())
+            {
+                ["BLEEPSTORE__METADATA__ENGINE"] = "local",
+                ["BLEEPSTORE__METADATA__LOCAL__ROOT_DIR"] = fixture.Join("metadata"),
+            }
+        );
     }
 
     [Theory]

@@ -12,8 +12,10 @@ namespace BleepStore.Tests.Provisioning.Store;
 /// <summary>A server does not start if the store or its place shows a mistake, and <c>config check</c> gives the same verdict.</summary>
 public sealed class StartupRefusalTests : IDisposable
 {
-    private const string Deny = "{Effect: Deny, Principal: '*', Action: 's3:DeleteObject', Resource: 'arn:aws:s3:::files/*'}";
-    private const string Allow = "{Effect: Allow, Principal: '*', Action: 's3:GetObject', Resource: 'arn:aws:s3:::files/*'}";
+    private const string Deny =
+        "{Effect: Deny, Principal: '*', Action: 's3:DeleteObject', Resource: 'arn:aws:s3:::files/*'}";
+    private const string Allow =
+        "{Effect: Allow, Principal: '*', Action: 's3:GetObject', Resource: 'arn:aws:s3:::files/*'}";
 
     private readonly TemporaryDirectory _directory = new();
     private readonly Lazy<string> _address = new(() => $"127.0.0.1:{TestPorts.Allocate(3)}");
@@ -80,7 +82,9 @@ public sealed class StartupRefusalTests : IDisposable
         await RunAsync(Declare(Allow + ", " + Deny));
 
         var stricter = Declare(Allow + ", " + Deny.Replace("Delete", "Put", StringComparison.Ordinal));
-        (await Should.ThrowAsync<ConfigurationException>(() => RunAsync(stricter))).Message.ShouldContain("Deny statements");
+        (await Should.ThrowAsync<ConfigurationException>(() => RunAsync(stricter))).Message.ShouldContain(
+            "Deny statements"
+        );
 
         static string Declare(string statements) =>
             $"server: {{buckets: [{{name: files, public_access_block: true, policy: {{Version: '2012-10-17', Statement: [{statements}]}} }}]}}";
@@ -91,7 +95,9 @@ public sealed class StartupRefusalTests : IDisposable
     {
         var options = Load(yaml: null);
 
-        Should.Throw<CommandException>(() => NewStoreChecks.RequireMounts(options, _ => "absent.")).Message.ShouldContain("new-disk");
+        Should
+            .Throw<CommandException>(() => NewStoreChecks.RequireMounts(options, _ => "absent."))
+            .Message.ShouldContain("new-disk");
         Directory.CreateDirectory(Data);
         File.WriteAllText(Path.Join(Data, "new-disk"), "");
         Should.NotThrow(() => NewStoreChecks.RequireMounts(options, _ => "absent."));
@@ -103,11 +109,17 @@ public sealed class StartupRefusalTests : IDisposable
     [InlineData("nfs4", true, false)]
     [InlineData("9p", false, false)]
     [InlineData("ext4", false, false)]
-    public void No_store_is_created_on_NFS_or_SMB_unless_a_setting_accepts_the_risk(string kind, bool isAccepted, bool isRejected)
+    public void No_store_is_created_on_NFS_or_SMB_unless_a_setting_accepts_the_risk(
+        string kind,
+        bool isAccepted,
+        bool isRejected
+    )
     {
         var options = Load($"metadata: {{allow_network_file_system: {isAccepted}}}");
 
-        var error = Record.Exception(() => NewStoreChecks.RequireLocalMetadata(options, [$"1 0 0:1 / / rw - {kind} source rw"]));
+        var error = Record.Exception(() =>
+            NewStoreChecks.RequireLocalMetadata(options, [$"1 0 0:1 / / rw - {kind} source rw"])
+        );
 
         (error is CommandException { ExitCode: ExitCodes.Usage }).ShouldBe(isRejected);
     }
@@ -124,7 +136,9 @@ public sealed class StartupRefusalTests : IDisposable
         error.Message.ShouldContain("BLEEPSTORE_NEW_CLUSTER=true");
 
         Task RunNodeAsync(bool isRequested) =>
-            RunNodeWithAsync(options => options.Variables[EnvironmentSettings.NewClusterVariable] = isRequested ? "true" : "");
+            RunNodeWithAsync(options =>
+                options.Variables[EnvironmentSettings.NewClusterVariable] = isRequested ? "true" : ""
+            );
     }
 
     [Fact]
@@ -172,7 +186,11 @@ public sealed class StartupRefusalTests : IDisposable
         );
 
     private Task<string[]> CheckAsync(string? yaml) =>
-        StoredSettingsCheck.RunAsync(Load(yaml), new Dictionary<string, string>(), TestContext.Current.CancellationToken);
+        StoredSettingsCheck.RunAsync(
+            Load(yaml),
+            new Dictionary<string, string>(),
+            TestContext.Current.CancellationToken
+        );
 
     private Task<TestServer> StartAsync(string? yaml, Action<TestServerOptions>? configure = null) =>
         TestServer.StartAsync(options =>

@@ -139,7 +139,10 @@ public sealed class PartialDirectoryTests
         await using var ldap = await OpenLdapServer.StartAsync();
         await empty.RestartAsync($"access to dn.subtree={People} by * none");
         await using var site = await LdapSite.StartAsync(ldap.Configure, options =>
-            options.Set("auth.ldap.servers", $"{empty.Url},{ldap.Url}").Set("auth.ldap.start_tls", "false").Remove("auth.ldap.ca_file")
+            options
+                .Set("auth.ldap.servers", $"{empty.Url},{ldap.Url}")
+                .Set("auth.ldap.start_tls", "false")
+                .Remove("auth.ldap.ca_file")
         );
         await site.AllowAsync("--group", Editors);
         var ann = await site.SignInAsync("ann");
