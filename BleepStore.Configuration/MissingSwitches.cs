@@ -58,6 +58,7 @@ internal static class MissingSwitches
         }
     }
 
+    /// <summary>Refuses the first of the keys that is set, unless the switch has a source.</summary>
     /// <param name="on">The value of the switch that gives the keys an effect.</param>
     /// <param name="off">Its default.</param>
     private static void Require(SettingReader settings, IEnumerable<string> keys, string name, string on, string off)

@@ -1,5 +1,4 @@
 using BleepStore.Configuration;
-using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Wire.Protocol;
 

@@ -24,7 +24,7 @@ internal sealed class ConfigCommand(CommandBuilder cli)
     {
         var check = cli.Create(
             "check",
-            "Validate the configuration and print the effective settings, without secrets. On a terminal, omits the defaults. Exits 2 if the configuration is invalid.",
+            "Validate the configuration and print the effective settings, without secrets. Omits defaults on a terminal. Exits 2 if it is invalid.",
             [.. _serve.All.Where(option => option.Name != "--ready-file"), _json],
             async (parsed, token) =>
                 await PrintAsync(await CheckAsync(_serve.Read(parsed, cli.Environment), token), parsed.GetValue(_json))

@@ -2,13 +2,14 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Configuration.Sources;
 
-/// <summary>Refuses the MinIO variables that turn on a protection which BleepStore lacks (ADR 106). The variables that only tune MinIO cause a warning.</summary>
+/// <summary>Refuses the MinIO variables that turn on a protection which BleepStore lacks (ADR 106).</summary>
 internal static class MinioProtections
 {
     private const string Audit =
         "Set logging.audit_log, and send that log to your collector (docs/reference/request-logs.md)";
     private const string Policies = "Write the plugin's rules as policies (docs/reference/declarations.md)";
 
+    /// <summary>Checks the variables that no setting has read.</summary>
     /// <exception cref="ConfigurationException">A variable turns on such a protection.</exception>
     public static void RejectUnsupported(MinioVariables variables)
     {

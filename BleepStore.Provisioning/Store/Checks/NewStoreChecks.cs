@@ -11,6 +11,7 @@ namespace BleepStore.Provisioning.Store;
 /// <summary>Keeps a server from creating a store where that is probably a mistake (ADR 113). An existing store passes. Changes nothing.</summary>
 internal static class NewStoreChecks
 {
+    /// <summary>Checks the drives and file systems on which a store would be created.</summary>
     /// <exception cref="CommandException">The server would create such a store.</exception>
     public static void Require(BleepStoreOptions options)
     {
@@ -39,6 +40,7 @@ internal static class NewStoreChecks
         }
     }
 
+    /// <summary>Refuses a directory whose drive is not mounted.</summary>
     /// <param name="findProblem">Returns the reason why a directory looks unmounted, or null.</param>
     internal static void RequireMounts(BleepStoreOptions options, Func<string, string?> findProblem)
     {
@@ -63,6 +65,7 @@ internal static class NewStoreChecks
         }
     }
 
+    /// <summary>Refuses metadata on NFS or SMB.</summary>
     /// <param name="mountTable">Replaces the system's table.</param>
     internal static void RequireLocalMetadata(BleepStoreOptions options, IEnumerable<string>? mountTable)
     {

@@ -6,8 +6,3 @@
   {{- printf "{name: %q, key: %q}" .Values.auth.existingSecret .Values.auth.metricsTokenKey -}}
 {{- end -}}
 {{- end }}
-
-{{/* The Secret and key of the token that Prometheus sends. */}}
-{{- define "bleepstore.scrapeToken" -}}
-{{- include "bleepstore.metricsToken" . | default (printf "{name: %q, key: admin-token}" (include "bleepstore.authSecret" .)) -}}
-{{- end }}

@@ -178,7 +178,6 @@ volumeMounts:
 
 {{- define "bleepstore.credentials" -}}
 {{- $auth := include "bleepstore.authSecret" . | quote -}}
-{{- $isScrapeToken := and .Values.monitoring.serviceMonitor.enabled (not (include "bleepstore.metricsToken" .)) -}}
 - name: BLEEPSTORE__AUTH__ACCESS_KEY
   valueFrom:
     secretKeyRef: {name: {{ $auth }}, key: access-key}
@@ -187,7 +186,7 @@ volumeMounts:
     secretKeyRef: {name: {{ $auth }}, key: secret-key}
 - name: BLEEPSTORE__SERVER__ADMIN_TOKEN
   valueFrom:
-    secretKeyRef: {name: {{ $auth }}, key: admin-token, optional: {{ not $isScrapeToken }}}
+    secretKeyRef: {name: {{ $auth }}, key: admin-token, optional: true}
 {{- end }}
 
 {{- define "bleepstore.env" -}}

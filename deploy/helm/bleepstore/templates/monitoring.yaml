@@ -27,7 +27,7 @@ spec:
       {{- end }}
       {{- if not $endpoint.authorization }}
       authorization:
-        credentials: {{ include "bleepstore.scrapeToken" . }}
+        credentials: {{ include "bleepstore.metricsToken" . }}
       {{- end }}
       relabelings:
         - {action: replace, targetLabel: job, replacement: {{ quote $job }}}
