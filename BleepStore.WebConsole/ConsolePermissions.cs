@@ -251,7 +251,14 @@ internal sealed class ConsolePermissions(
     {
         try
         {
-            return (await authorizer.AuthorizeAsync(request, definition, cancellationToken)).Refusal is null;
+            // The sample request has no document for a condition to read.
+            var sample = definition.HasConditionsOnDocument
+                ? definition with
+                {
+                    HasConditionsOnDocument = false,
+                }
+                : definition;
+            return (await authorizer.AuthorizeAsync(request, sample, cancellationToken)).Refusal is null;
         }
         catch (S3Exception)
         {

@@ -18,7 +18,7 @@ namespace BleepStore.WebConsole;
 
 /// <summary>
 /// Reports which of the visible files in the console's list are public or archived, using the checks of a real download. A file that the
-/// caller may not read has no marks, like a file that does not exist.
+/// caller may not read has no marks, like a file that does not exist. For a planned file, it reports whether the name is public.
 /// </summary>
 internal sealed class FileMarks(
     AccessRules rules,
@@ -70,8 +70,14 @@ internal sealed class FileMarks(
                 foreach (var (file, record) in chunk.Zip(records))
                 {
                     var marks = new JsonObject();
-                    if (
-                        record is { IsDeleteMarker: false }
+                    if (file.IsPlanned && await MayReadAsync(request, bucket, file, record: null, cancellationToken))
+                    {
+                        marks["public"] =
+                            !needsPayer && await MayReadAsync(anonymous, bucket, file, record: null, cancellationToken);
+                    }
+                    else if (
+                        !file.IsPlanned
+                        && record is { IsDeleteMarker: false }
                         && await MayReadAsync(request, bucket, file, record, cancellationToken)
                     )
                     {
@@ -118,7 +124,8 @@ internal sealed class FileMarks(
             file.GetProperty("key").GetString() is { Length: > 0 and <= S3Limits.MaxKeyBytes } key
                 ? key
                 : throw new S3Exception(Malformed),
-            file.TryGetProperty("version", out var version) ? version.GetString() : null
+            file.TryGetProperty("version", out var version) ? version.GetString() : null,
+            file.TryGetProperty("planned", out var planned) && planned.GetBoolean()
         );
 
     private async Task<ObjectRecord?> FindAsync(
@@ -134,7 +141,7 @@ internal sealed class FileMarks(
         VerifiedRequest caller,
         BucketRecord bucket,
         ListedFile file,
-        ObjectRecord record,
+        ObjectRecord? record,
         CancellationToken cancellationToken
     )
     {
@@ -149,8 +156,8 @@ internal sealed class FileMarks(
             bucket,
             record
         );
-        return rules.IsAllowedAsync(check, cancellationToken);
+        return rules.IsAllowedAsync(record is null ? check.WithoutObject() : check, cancellationToken);
     }
 
-    private sealed record ListedFile(string Key, string? VersionId);
+    private sealed record ListedFile(string Key, string? VersionId, bool IsPlanned);
 }

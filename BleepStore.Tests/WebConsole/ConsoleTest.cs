@@ -232,7 +232,7 @@ public abstract class ConsoleTest(ConsoleFixture bed) : IAsyncLifetime
     protected async Task ChooseAsync(string item, string action)
     {
         await Button($"Actions for {item}").ClickAsync();
-        await Page.GetByRole(AriaRole.Menuitem, new() { Name = action }).ClickAsync();
+        await Page.GetByRole(AriaRole.Menuitem, new() { Name = action, Exact = true }).ClickAsync();
     }
 
     /// <summary>Saves a screenshot of the page.</summary>

@@ -23,9 +23,10 @@ public sealed class StaleEditorTests(ConsoleFixture fixture) : ConsoleTest(fixtu
         await Button("Remove: logs").WaitForAsync();
         await PutRulesAsync(Rule("logs", 9));
         await Button("Remove: logs").ClickAsync();
+        await Button("Remove").ClickAsync();
         await Dialog.Locator("ins").GetByText("<Days>9</Days>").WaitForAsync();
         (await FindBarriersAsync("conflict")).ShouldBeEmpty();
-        await Button("Cancel").ClickAsync();
+        await Dialog.Last.GetByRole(AriaRole.Button, new() { Name = "Cancel" }).ClickAsync();
         await Page.GetByText("9 days after upload").WaitForAsync();
         (await ListRulesAsync()).ShouldBe(["logs"]);
     }

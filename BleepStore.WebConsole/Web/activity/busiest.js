@@ -9,7 +9,7 @@ const STEP = 2000,
   MAX_SPAN = 300_000,
   MAX_BUCKETS_PER_SAMPLE = 200;
 const LOOKS = ['first', 'second', 'third', 'fourth'];
-const decimals = new Intl.NumberFormat(navigator.languages, { maximumFractionDigits: 1 });
+const decimals = new Intl.NumberFormat(navigator.languages, { maximumFractionDigits: 2 });
 const perSecond = value => `${decimals.format(value)}/s`;
 const CHARTS = [
   { title: 'Requests', measure: 'requests', format: perSecond, least: 2 },
@@ -24,11 +24,17 @@ export function busiest(signal) {
   // The last sample is still being counted. A sample has no totals if the page was not connected.
   let samples = [],
     isConnected = false,
-    shown,
-    charts = [],
-    chartsLifetime,
     drawnAt;
-  signal.addEventListener('abort', () => chartsLifetime?.abort());
+
+  // Each chart names the buckets that lead in its own measure.
+  const charts = CHARTS.map(({ measure, ...options }) => ({
+    measure,
+    options,
+    names: undefined,
+    made: undefined,
+    lifetime: undefined,
+  }));
+  signal.addEventListener('abort', () => charts.forEach(({ lifetime }) => lifetime?.abort()));
 
   function advance() {
     const now = Math.floor(Date.now() / STEP) * STEP;
@@ -40,10 +46,11 @@ export function busiest(signal) {
   }
 
   /** Returns the names of the busiest buckets. A bucket keeps its position, and so its color, while it is among them. */
-  function rank() {
+  function rank({ measure, names: shown }) {
     const totals = new Map();
     for (const sample of samples)
-      for (const [name, { requests }] of sample.buckets) totals.set(name, (totals.get(name) ?? 0) + requests);
+      for (const [name, sums] of sample.buckets)
+        if (sums[measure]) totals.set(name, (totals.get(name) ?? 0) + sums[measure]);
     const top = [...totals]
         .sort((a, b) => b[1] - a[1])
         .slice(0, LOOKS.length)
@@ -52,28 +59,28 @@ export function busiest(signal) {
     return [...(shown ?? []).map(name => (top.includes(name) ? name : added.shift())), ...added].filter(Boolean);
   }
 
-  function build(names) {
-    chartsLifetime?.abort();
-    chartsLifetime = new AbortController();
-    charts = CHARTS.map(({ measure, ...options }) => {
-      const of = (sample, name) => sample.buckets.get(name)?.[measure] ?? 0,
-        rate = value => sample => sample.all && (value(sample) * 1000) / STEP;
-      const others = sample => names.reduce((rest, name) => rest - of(sample, name), sample.all[measure]);
-      const lines = names.map((name, i) => ({
-        label: visible(name),
-        look: LOOKS[i],
-        value: rate(sample => of(sample, name)),
-      }));
-      return chart({
-        ...options,
-        lines: [{ label: names.length ? 'Other' : 'All', look: 'soft', value: rate(others) }, ...lines],
-        signal: chartsLifetime.signal,
-      });
+  function build(entry, names) {
+    const { measure, options } = entry;
+    entry.lifetime?.abort();
+    entry.lifetime = new AbortController();
+    entry.names = names;
+    const of = (sample, name) => sample.buckets.get(name)?.[measure] ?? 0,
+      rate = value => sample => sample.all && (value(sample) * 1000) / STEP;
+    const others = sample => names.reduce((rest, name) => rest - of(sample, name), sample.all[measure]);
+    const lines = names.map((name, i) => ({
+      label: visible(name),
+      look: LOOKS[i],
+      value: rate(sample => of(sample, name)),
+    }));
+    entry.made = chart({
+      ...options,
+      averages: true,
+      lines: [{ label: names.length ? 'Other' : 'All', look: 'soft', value: rate(others) }, ...lines],
+      signal: entry.lifetime.signal,
     });
-    shown = names;
     fill(
       element,
-      charts.map(made => made.element),
+      charts.map(({ made }) => made?.element),
     );
   }
 
@@ -96,10 +103,12 @@ export function busiest(signal) {
       const { at } = advance();
       if (isPaused || at === drawnAt) return;
       drawnAt = at;
-      const names = rank();
-      if (JSON.stringify(names) !== JSON.stringify(shown)) build(names);
+      for (const entry of charts) {
+        const names = rank(entry);
+        if (JSON.stringify(names) !== JSON.stringify(entry.names)) build(entry, names);
+      }
       const finished = samples.length > 1 ? samples.slice(0, -1) : samples;
-      for (const made of charts) made.show(finished, Math.max(MIN_SPAN, at - samples[0].at));
+      for (const { made } of charts) made.show(finished, Math.max(MIN_SPAN, at - samples[0].at));
     },
   };
 }

@@ -8,7 +8,7 @@ const SVG = 'http://www.w3.org/2000/svg',
   TOP = 8,
   LINES = 2;
 const clock = new Intl.DateTimeFormat(navigator.languages, { hour: '2-digit', minute: '2-digit' }),
-  exact = new Intl.DateTimeFormat(navigator.languages, { timeStyle: 'medium' });
+  exact = new Intl.DateTimeFormat(navigator.languages, { timeStyle: 'long' });
 
 function s(tag, attributes, ...children) {
   const made = document.createElementNS(SVG, tag);
@@ -30,8 +30,9 @@ function round(value, base) {
  * @param lines   [{ label, look, value: sample => number or undefined }]; look is 'main', 'good', 'bad' or 'soft'
  * @param format  number => text
  * @param base    1024 for sizes
+ * @param averages  the legend shows each line's average instead of its latest value
  */
-export function chart({ title, lines, format, base = 10, least = 0, signal }) {
+export function chart({ title, lines, format, base = 10, least = 0, averages = false, signal }) {
   const now = lines.map(() => h('b', {})),
     legend = h(
       'ul',
@@ -47,13 +48,20 @@ export function chart({ title, lines, format, base = 10, least = 0, signal }) {
     isAsked = false;
 
   const x = (at, width) => LEFT + (width - LEFT) * (1 - (samples.at(-1).at - at) / span);
+  function averageOf(line) {
+    const values = samples.map(line.value).filter(Number.isFinite);
+    return values.length ? values.reduce((sum, value) => sum + value) / values.length : undefined;
+  }
   function tell() {
+    const isAverage = averages && chosen === undefined;
     const sample = samples[chosen ?? samples.length - 1];
     lines.forEach((l, i) => {
-      const value = sample && l.value(sample);
+      const value = isAverage ? averageOf(l) : sample && l.value(sample);
       now[i].textContent = value === undefined || value === null ? '–' : format(value);
     });
-    when.textContent = chosen === undefined ? '' : exact.format(sample.at);
+    const caption = isAverage ? 'Average' : '';
+    const text = chosen === undefined ? caption : exact.format(sample.at);
+    if (when.textContent !== text) when.textContent = text;
     image.setAttribute('aria-label', `${title}: ${lines.map((l, i) => `${l.label} ${now[i].textContent}`).join(', ')}`);
   }
   function draw() {

@@ -222,6 +222,9 @@ const writtenCors = r =>
     element('MaxAgeSeconds', r.age),
   ]);
 
+// A wildcard can stand for the scheme, as in *.example.org.
+const ORIGIN = /^([a-z][a-z0-9+.-]*:\/\/[^/\s]+|\*[^/\s]*)$/i;
+
 export const cors = place =>
   line('Cross-origin access (CORS)', place.signal, async changed => {
     const seen = await read(place, 'cors'),
@@ -250,7 +253,7 @@ export const cors = place =>
           text: 'CORS rules let web pages on other origins send requests to this bucket. They do not grant any permissions.',
           send: () => {
             const allowed = boxes.filter(([, box]) => box.checked).map(([name]) => name),
-              wrong = linesOf(origins.value).find(o => o !== '*' && !/^[a-z][a-z0-9+.-]*:\/\/[^/\s]+$/i.test(o));
+              wrong = linesOf(origins.value).find(o => !old?.origins.includes(o) && !ORIGIN.test(o));
             if (wrong)
               throw new Error(
                 `${wrong} is not a valid origin. Enter a URL without a path, such as https://www.example.com.`,
@@ -260,8 +263,8 @@ export const cors = place =>
               id: old?.id,
               origins: linesOf(origins.value),
               methods: allowed,
-              headers: headers.value.split(/\s+/).filter(Boolean),
-              shown: shown.value.split(/\s+/).filter(Boolean),
+              headers: headers.value.split(/[\s,]+/).filter(Boolean),
+              shown: shown.value.split(/[\s,]+/).filter(Boolean),
               age: old ? old.age : 3600,
             };
             return save(old, () => made);
@@ -281,7 +284,7 @@ export const cors = place =>
           h(
             'div',
             { class: 'stack' },
-            field('Allowed request headers', headers),
+            field('Allowed request headers', headers, 'Separate them with spaces or commas.'),
             field('Exposed response headers', shown),
           ),
         ),
@@ -298,7 +301,17 @@ export const cors = place =>
             actions: may
               ? [
                   ['Change', 'edit', () => change(r)],
-                  ['Remove', 'trash', () => save(r)],
+                  [
+                    'Remove',
+                    'trash',
+                    () =>
+                      confirm({
+                        title: 'Remove this CORS rule?',
+                        text: `It applies to ${r.origins.join(', ')}.`,
+                        action: 'Remove',
+                        send: () => save(r),
+                      }),
+                  ],
                 ]
               : [],
           })),

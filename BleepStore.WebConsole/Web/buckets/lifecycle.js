@@ -1,14 +1,14 @@
-// Lifecycle rules. Each rule is parsed and written back in full, to preserve settings that the form does not show.
-import { ask } from '../lib/dialogs.js';
+// Lifecycle rules. Each rule is parsed and written back in full, and the form shows every part of it.
+import { ask, confirm } from '../lib/dialogs.js';
 import { h } from '../lib/dom.js';
 import { field, input } from '../lib/forms.js';
-import { bytes, count, day } from '../lib/format.js';
 import { all, element, parse, text } from '../lib/xml.js';
 import { numeral, ticked } from '../panels/fields.js';
 import { badge, entries, line } from '../panels/panels.js';
-import { confirmDeletions, deletes } from './expiry.js';
+import { confirmDeletions } from './expiry.js';
+import { deletes, sentences } from './lifecycle-text.js';
 import { read, ruleSaver, wholeDocument } from './place.js';
-import { describeTransition, transitionFields, transitionsOf, writeTransition } from './transitions.js';
+import { transitionFields, transitionsOf, writeTransition } from './transitions.js';
 
 const number = value => (value === undefined ? undefined : +value),
   MEBIBYTE = 1024 * 1024;
@@ -18,18 +18,18 @@ const ruleOf = node => ({
   id: text(node, 'ID'),
   isOn: text(node, 'Status')?.trim() === 'Enabled',
   prefix: text(node, 'Prefix') ?? '',
-  tags: all(node, 'Tag').map(t => [text(t, 'Key'), text(t, 'Value')]),
+  tags: all(node, 'Tag').map(t => [text(t, 'Key') ?? '', text(t, 'Value') ?? '']),
   larger: number(text(node, 'ObjectSizeGreaterThan')),
   smaller: number(text(node, 'ObjectSizeLessThan')),
   days: number(text(all(node, 'Expiration')[0], 'Days')),
   date: text(all(node, 'Expiration')[0], 'Date'),
-  markers: text(node, 'ExpiredObjectDeleteMarker') === 'true',
+  markers: text(node, 'ExpiredObjectDeleteMarker')?.trim() === 'true',
   oldDays: number(text(all(node, 'NoncurrentVersionExpiration')[0], 'NoncurrentDays')),
   keep: number(text(all(node, 'NoncurrentVersionExpiration')[0], 'NewerNoncurrentVersions')),
   uploadDays: number(text(node, 'DaysAfterInitiation')),
   transitions: transitionsOf(node),
-  // MinIO's extensions, which the form does not show.
-  allVersions: text(node, 'ExpiredObjectAllVersions') === 'true',
+  // MinIO's extensions, which the form shows only for a rule that has them.
+  allVersions: text(node, 'ExpiredObjectAllVersions')?.trim() === 'true',
   markerDays: number(text(all(node, 'DelMarkerExpiration')[0], 'Days')),
 });
 
@@ -78,113 +78,125 @@ function freeName(list) {
   for (let n = list.length + 1; ; n++) if (!list.some(r => r.id === `Rule ${n}`)) return `Rule ${n}`;
 }
 
-/** Describes a rule with one sentence per action. */
-export function sentences(rule) {
-  const tests = [
-    rule.prefix && `in ${rule.prefix}`,
-    ...rule.tags.map(([k, v]) => `with the tag ${k}: ${v}`),
-    rule.larger !== undefined && `larger than ${bytes(rule.larger)}`,
-    rule.smaller !== undefined && `smaller than ${bytes(rule.smaller)}`,
-  ];
-  const which = `files${tests
-    .filter(Boolean)
-    .map(t => ` ${t}`)
-    .join('')}`;
-  return [
-    ...rule.transitions.map(t => describeTransition(t, which)),
-    rule.days &&
-      `Deletes ${rule.allVersions ? 'all versions of ' : ''}${which} ${count(rule.days, 'day')} after upload.`,
-    rule.date && `Deletes ${which} starting ${day(rule.date)}.`,
-    rule.oldDays &&
-      `Removes noncurrent versions of ${which} after ${count(rule.oldDays, 'day')}${rule.keep ? `, but keeps the newest ${rule.keep}` : ''}.`,
-    !rule.oldDays && rule.keep && `Removes noncurrent versions of ${which}, but keeps the newest ${rule.keep}.`,
-    rule.markerDays && `Removes all versions of ${which} ${count(rule.markerDays, 'day')} after their deletion.`,
-    rule.uploadDays &&
-      `Aborts uploads ${rule.prefix ? `to ${rule.prefix} ` : ''}that are incomplete after ${count(rule.uploadDays, 'day')}.`,
-    rule.markers && `Removes expired delete markers for ${which}.`,
-  ].filter(Boolean);
+/** A size that is not a whole number of MiB is shown in bytes. */
+function sizeField(label, stored) {
+  const [unit, factor] = stored % MEBIBYTE ? ['bytes', 1] : ['MiB', MEBIBYTE];
+  const control = numeral(`${label}, in ${unit}`, stored && stored / factor, { required: false, min: 0, step: 'any' });
+  return {
+    element: field(`${label} (${unit})`, control),
+    read: () => (control.value === '' ? undefined : Math.round(control.value * factor)),
+  };
+}
+
+function filterFields(old) {
+  const prefix = input({ value: old.prefix, placeholder: 'All files' }),
+    tags = (old.tags.length ? old.tags : [['', '']]).map(pair => pair.map(value => input({ value }))),
+    larger = sizeField('Larger than', old.larger),
+    smaller = sizeField('Smaller than', old.smaller);
+  const details = h(
+    'details',
+    { open: old.tags.length > 0 || old.larger !== undefined || old.smaller !== undefined },
+    h('summary', {}, 'Filter by tag or size'),
+    h(
+      'div',
+      { class: 'stack' },
+      tags.map(([key, value]) => h('div', { class: 'pair' }, field('Tag key', key), field('Tag value', value))),
+      h('div', { class: 'pair' }, larger.element, smaller.element),
+    ),
+  );
+
+  // The browser cannot point at an invalid field while it is folded away.
+  details.addEventListener('invalid', () => details.toggleAttribute('open', true), { capture: true });
+  const readFilter = () => {
+    const filled = tags.map(pair => pair.map(control => control.value)).filter(([key, value]) => key || value);
+    if (filled.some(([key]) => !key)) throw new Error('Enter a tag key, or clear the tag value.');
+    return { prefix: prefix.value, tags: filled, larger: larger.read(), smaller: smaller.read() };
+  };
+  return {
+    elements: [field('Key prefix', prefix, 'For example, logs/ to match a folder.'), details],
+    read: readFilter,
+  };
+}
+
+/** The actions that only other clients create have a row only in a rule that has them. */
+function actionFields(old) {
+  const days = numeral('Days until files are deleted', old.days),
+    date = input({
+      type: 'date',
+      required: true,
+      value: old.date?.slice(0, 10),
+      'aria-label': 'First day of deletions',
+    }),
+    oldDays = numeral('Days until noncurrent versions are removed', old.oldDays),
+    keep = numeral('Versions to keep', old.oldDays && old.keep, { required: false, max: 100, placeholder: '0' }),
+    newest = numeral('Newest versions to keep', old.keep),
+    markerDays = numeral('Days until deleted files are purged', old.markerDays),
+    uploadDays = numeral('Days until uploads are aborted', old.uploadDays ?? 7);
+  const rows = {
+    expires: ticked(!!old.days, 'Delete files', days, 'days after upload'),
+    allVersions: old.allVersions && ticked(true, 'Also delete all of their versions'),
+    dated: old.date && ticked(true, 'Delete files from a date', date, '(UTC)'),
+    removes: ticked(!!old.oldDays, 'Remove noncurrent versions', 'after', oldDays, 'days, but keep the newest', keep),
+    trims:
+      old.keep && !old.oldDays && ticked(true, 'Remove noncurrent versions at once', 'but keep the newest', newest),
+    purges: old.markerDays && ticked(true, 'Remove all versions of deleted files', 'after', markerDays, 'days'),
+    aborts: ticked(!!old.uploadDays, 'Abort incomplete uploads', 'after', uploadDays, 'days'),
+    clears: ticked(!!old.markers, 'Remove expired delete markers'),
+  };
+  const readActions = () => {
+    const valueOf = (row, control) => (row?.isOn && +control.value) || undefined;
+    if (rows.removes.isOn && rows.trims?.isOn) throw new Error('Select only one way to remove noncurrent versions.');
+    return {
+      days: valueOf(rows.expires, days),
+      allVersions: !!rows.allVersions?.isOn,
+      date: rows.dated?.isOn ? `${date.value}T00:00:00.000Z` : undefined,
+      oldDays: valueOf(rows.removes, oldDays),
+      keep: valueOf(rows.removes, keep) ?? valueOf(rows.trims, newest),
+      markerDays: valueOf(rows.purges, markerDays),
+      uploadDays: valueOf(rows.aborts, uploadDays),
+      markers: rows.clears.isOn,
+    };
+  };
+  return { elements: Object.values(rows).map(row => row?.element), read: readActions };
+}
+
+function validate(rule) {
+  const isFiltered = rule.tags.length > 0 || rule.larger !== undefined || rule.smaller !== undefined;
+  if (rule.allVersions && !rule.days) throw new Error('To delete all versions of files, also select Delete files.');
+  if (!sentences(rule).length) throw new Error('Select at least one action.');
+  if (rule.days && rule.date) throw new Error('Delete files either after some days or from a date, not both.');
+  if ((rule.days || rule.date) && rule.markers)
+    throw new Error(
+      'A rule that deletes files cannot also remove expired delete markers. Select only one of these actions.',
+    );
+  if (isFiltered && (rule.uploadDays || rule.markers))
+    throw new Error(
+      'Tag and size filters do not apply to incomplete uploads or delete markers. Create a separate rule for those actions.',
+    );
+  return rule;
 }
 
 function askRule(rule, classes, save) {
   const old = rule ?? { isOn: true, prefix: '', tags: [], transitions: [] },
-    moves = transitionFields(old.transitions, classes);
-  const name = input({ value: old.id, placeholder: 'Old logs', maxlength: 255 }),
-    prefix = input({ value: old.prefix, placeholder: 'All files' });
-  const tag = input({ value: old.tags[0]?.[0] }),
-    value = input({ value: old.tags[0]?.[1] }),
-    size = (label, n) => numeral(label, n && n / MEBIBYTE, { required: false, min: 0, step: 'any' });
-  const larger = size('Larger than, in MiB', old.larger),
-    smaller = size('Smaller than, in MiB', old.smaller);
-  const days = numeral('Days until files are deleted', old.days),
-    oldDays = numeral('Days until noncurrent versions are removed', old.oldDays),
-    uploadDays = numeral('Days until uploads are aborted', old.uploadDays ?? 7);
-  const keep = numeral('Versions to keep', old.keep, { required: false, max: 100, placeholder: '0' });
-  const expires = ticked(!!old.days, 'Delete files', days, 'days after upload'),
-    removes = ticked(!!old.oldDays, 'Remove noncurrent versions', 'after', oldDays, 'days, but keep the newest', keep);
-  const aborts = ticked(!!old.uploadDays, 'Abort incomplete uploads', 'after', uploadDays, 'days'),
-    clears = ticked(!!old.markers, 'Remove expired delete markers');
-  const isOn = h('input', { type: 'checkbox', id: 'rule-on', checked: old.isOn });
+    name = input({ value: old.id, placeholder: 'Old logs', maxlength: 255 }),
+    filter = filterFields(old),
+    moves = transitionFields(old.transitions, classes),
+    actions = actionFields(old),
+    isOn = h('input', { type: 'checkbox', id: 'rule-on', checked: old.isOn });
+  const send = () =>
+    save(
+      validate({ id: name.value, isOn: isOn.checked, ...filter.read(), ...actions.read(), transitions: moves.read() }),
+    );
   return ask(
-    {
-      title: rule ? 'Edit rule' : 'New rule',
-      action: 'Save',
-      send: () => {
-        const keepsOnly = old.oldDays ? undefined : old.keep;
-        if (
-          ![expires, removes, aborts, clears].some(t => t.isOn) &&
-          !old.date &&
-          !keepsOnly &&
-          !old.markerDays &&
-          !moves.read().length
-        )
-          throw new Error('Select at least one action.');
-        if (expires.isOn && clears.isOn)
-          throw new Error(
-            'A rule that deletes files already removes expired delete markers. Select only one of these actions.',
-          );
-        if ((tag.value || larger.value || smaller.value) && (aborts.isOn || clears.isOn))
-          throw new Error(
-            'Tag and size filters do not apply to incomplete uploads or delete markers. Create a separate rule for those actions.',
-          );
-        const size = control => (control.value === '' ? undefined : Math.round(control.value * MEBIBYTE));
-        return save({
-          id: name.value,
-          isOn: isOn.checked,
-          prefix: prefix.value,
-          tags: [...(tag.value ? [[tag.value, value.value]] : []), ...old.tags.slice(1)],
-          larger: size(larger),
-          smaller: size(smaller),
-          days: expires.isOn ? +days.value : undefined,
-          date: expires.isOn || clears.isOn ? undefined : old.date,
-          markers: clears.isOn,
-          oldDays: removes.isOn ? +oldDays.value : undefined,
-          keep: (removes.isOn ? +keep.value : keepsOnly) || undefined,
-          uploadDays: aborts.isOn ? +uploadDays.value : undefined,
-          transitions: moves.read(),
-          allVersions: old.allVersions,
-          markerDays: old.markerDays,
-        });
-      },
-    },
+    { title: rule ? 'Edit rule' : 'New rule', action: 'Save', send },
     field('Name', name),
-    field('Key prefix', prefix, 'For example, logs/ to match a folder.'),
-    h(
-      'details',
-      { open: old.tags.length > 0 || old.larger !== undefined || old.smaller !== undefined },
-      h('summary', {}, 'Filter by tag or size'),
-      h(
-        'div',
-        { class: 'stack' },
-        h('div', { class: 'pair' }, field('Tag key', tag), field('Tag value', value)),
-        h('div', { class: 'pair' }, field('Larger than (MiB)', larger), field('Smaller than (MiB)', smaller)),
-      ),
-    ),
+    filter.elements,
     h(
       'fieldset',
       {},
       h('legend', {}, 'Actions'),
       moves.elements,
-      [expires, removes, aborts, clears].map(t => t.element),
+      actions.elements,
       moves.elements.length > 0 &&
         h('p', { class: 'hint' }, 'By default, files under 128 KiB are moved only if the rule has a size filter.'),
     ),
@@ -195,13 +207,15 @@ function askRule(rule, classes, save) {
 const rulesOf = xml => all(xml, 'Rule').map(ruleOf);
 const documentOf = list => (list.length ? element('LifecycleConfiguration', list.map(written)) : undefined);
 
-/** Asks about each deleting rule that is not in effect now. */
-async function accepts(place, list) {
-  const current = new Set(rulesOf((await read(place, 'lifecycle'))?.xml).map(r => `${written(r)}`));
+/** Asks about each deleting rule that is not in effect now. `change` makes the new rules of the current ones. */
+async function accepts(place, change) {
+  const current = rulesOf((await read(place, 'lifecycle'))?.xml),
+    known = new Set(current.map(r => `${written(r)}`)),
+    list = change(current);
   return confirmDeletions(
     place,
-    list.filter(r => deletes(r) && !current.has(`${written(r)}`)),
-    sentences,
+    list.filter(r => deletes(r) && !known.has(`${written(r)}`)),
+    list,
   );
 }
 
@@ -216,8 +230,16 @@ export const rules = place =>
         old,
         place.tier_classes,
         async made =>
-          (await accepts(place, [made])) && save(old, current => ({ ...made, id: made.id || freeName(current) })),
+          (await accepts(place, current => [...current.filter(r => !old || r.id !== old.id), made])) &&
+          save(old, current => ({ ...made, id: made.id || freeName(current) })),
       );
+    const remove = rule =>
+      confirm({
+        title: `Remove ${rule.id}?`,
+        text: `The rule cannot be recovered. ${sentences(rule).join(' ')}`,
+        action: 'Remove',
+        send: () => save(rule),
+      });
     return {
       text: list.length
         ? 'Rules are applied automatically in the background.'
@@ -232,7 +254,7 @@ export const rules = place =>
             actions: may
               ? [
                   ['Change', 'edit', () => change(r)],
-                  ['Remove', 'trash', () => save(r)],
+                  ['Remove', 'trash', () => remove(r)],
                 ]
               : [],
           })),
@@ -247,7 +269,7 @@ export const rules = place =>
               seen,
               `<LifecycleConfiguration>\n  ${written({ id: 'Old logs', isOn: false, prefix: 'logs/', tags: [], transitions: [], days: 30 })}\n</LifecycleConfiguration>`,
               'Lifecycle rules',
-              document => accepts(place, rulesOf(parse(document))),
+              document => accepts(place, () => rulesOf(parse(document))),
             ),
           ]
         : [],

@@ -39,7 +39,7 @@ export const versions = place =>
                 confirm({
                   title: 'Suspend versioning?',
                   look: 'main',
-                  text: 'Existing versions are kept, but new uploads will not be versioned.',
+                  text: 'Existing versions are kept, but new uploads will not be versioned. Replacing or deleting such a file, also by a lifecycle rule, cannot be undone.',
                   action: 'Suspend',
                   send: () => setVersions(place, 'Suspended', seen),
                 }),
@@ -192,7 +192,14 @@ export const lock = (place, changed) =>
         {
           title: 'Default retention',
           action: 'Save',
-          send: () => {
+          send: async () => {
+            const period = count(+length.value, unit.value === 'Days' ? 'day' : 'year');
+            const question = {
+              title: 'Apply compliance retention?',
+              text: `Nobody, not even an administrator, can delete a new file or this bucket for ${period} after its upload. For those files, this cannot be undone.`,
+              action: 'Apply',
+            };
+            if (how.read() === 'COMPLIANCE' && !(await confirm(question))) return false;
             const retention =
               how.read() &&
               element('Rule', [

@@ -1,5 +1,5 @@
 // Bucket tag, access logging and notification settings.
-import { ask } from '../lib/dialogs.js';
+import { ask, confirm } from '../lib/dialogs.js';
 import { h } from '../lib/dom.js';
 import { check, field, input, select } from '../lib/forms.js';
 import { all, element, text } from '../lib/xml.js';
@@ -80,7 +80,7 @@ export const accessLog = place =>
           known.map(n => [n, n]),
           target ?? known.find(n => n !== place.bucket),
         ),
-        start = input({ value: prefix || `logs/${place.bucket}/` });
+        start = input({ value: target ? prefix : `logs/${place.bucket}/` });
       return ask(
         {
           title: 'Access log',
@@ -219,7 +219,17 @@ export const notifications = place =>
             actions: may
               ? [
                   ['Change', 'edit', () => change(t)],
-                  ['Remove', 'trash', () => save(t)],
+                  [
+                    'Remove',
+                    'trash',
+                    () =>
+                      confirm({
+                        title: 'Remove this notification?',
+                        text: `Events are no longer sent to ${t.to}.`,
+                        action: 'Remove',
+                        send: () => save(t),
+                      }),
+                  ],
                 ]
               : [],
           })),

@@ -1,90 +1,118 @@
 // Empties or deletes a bucket in a cancelable background task.
 import { confirm } from '../lib/dialogs.js';
 import { h } from '../lib/dom.js';
-import { explain } from '../lib/errors.js';
 import { withRetries } from '../lib/http.js';
 import { check } from '../lib/forms.js';
 import { bytes, count, number } from '../lib/format.js';
 import { href } from '../lib/router.js';
-import { run } from '../lib/tasks.js';
+import { eraseVersions, listHistories, planErasure } from '../objects/erase.js';
+import { runJob } from '../objects/runner.js';
 import { showSpace } from '../objects/space.js';
 import { line } from '../panels/panels.js';
 import { read } from './place.js';
 
-/** Deletes all versions, delete markers and incomplete uploads. Failures are added to `task.faults`. */
-async function empty({ s3, bucket, objects }, task, bypass) {
-  let done = 0,
-    pending = Promise.resolve([]);
-  const settle = async () => {
-    for (const r of await pending) {
-      done--;
-      task.faults.push([r.key, explain(r)]);
-    }
-    task.progress(Math.min(done, objects ?? 0), objects);
-    task.say(`${number(done)} removed`);
-  };
-  for (let token; ;) {
-    // Fetch the next page while the previous one is being deleted.
-    const page = await s3.listVersions(bucket, '', { token, delimiter: '', signal: task.signal });
-    await settle();
-    done += page.rows.length;
-    pending = page.rows.length ? s3.remove(bucket, page.rows, { bypass, signal: task.signal }) : Promise.resolve([]);
-    pending.catch(() => {}); // Avoid an unhandled rejection before settle() awaits it.
-    token = page.next;
-    if (!token) break;
+const MOST_COUNTED_UPLOADS = 1000;
+
+/** Deletes all versions, delete markers and incomplete uploads. */
+async function empty(place, ledger, bypass) {
+  const { s3, bucket } = place,
+    { signal } = ledger;
+  for await (const versions of listHistories(s3, bucket, '', { signal }))
+    await eraseVersions(place, versions, ledger, { bypass });
+  for await (const { key, id } of s3.listUploads(bucket, '', signal)) {
+    const abort = () => s3.send('DELETE', { bucket, key, query: { uploadId: id }, signal });
+    await withRetries(abort, { signal }).catch(e => e.code === 'NoSuchUpload' || ledger.fail(key, e));
   }
-  await settle();
-  for await (const { key, id } of s3.listUploads(bucket, '', task.signal)) {
-    await withRetries(() => s3.send('DELETE', { bucket, key, query: { uploadId: id }, signal: task.signal })).catch(
-      e => {
-        task.signal.throwIfAborted();
-        task.faults.push([key, explain(e)]);
-      },
-    );
-  }
-  return done;
 }
 
-async function askRemoval(place, deletes, changed) {
-  const { s3, bucket, objects, bytes: size } = place,
-    hasLock = !!(await read(place, 'object-lock').catch(() => undefined));
-  const bypass = h('input', {}),
+/** A bucket with a locked version cannot be deleted, so its other files must not be deleted either. */
+async function findLocks(place, ledger, bypass) {
+  ledger.task.say('Checking for locked files…');
+  for await (const versions of listHistories(place.s3, place.bucket, '', { signal: ledger.signal })) {
+    await planErasure(place, versions, ledger, { bypass });
+    if (ledger.task.faults.length) return true;
+  }
+  return false;
+}
+
+async function deleteBucket(place, ledger, bypass) {
+  const { s3, bucket } = place;
+  try {
+    if (place.hasLock && (await findLocks(place, ledger, bypass)))
+      return 'Locked files prevent the deletion. Nothing more was deleted.';
+    await empty(place, ledger, bypass);
+    if (ledger.task.faults.length) return undefined;
+    await withRetries(() => s3.send('DELETE', { bucket }), { signal: ledger.signal });
+  } catch (e) {
+    // The response to an earlier attempt may have been lost.
+    if (e.code !== 'NoSuchBucket') throw e;
+  }
+  return 'Deleted';
+}
+
+async function askRemoval(shown, deletes, changed) {
+  const { session, signal, bucket } = shown;
+
+  // The page may have been open for a long time. If the user cannot read the lock setting, the bucket may have locks.
+  const [{ objects, bytes: size }, lock] = await Promise.all([
+    session.permissions(signal, bucket),
+    read(shown, 'object-lock').catch(() => 'unknown'),
+  ]);
+  const place = { ...shown, hasLock: !!lock },
+    bypass = h('input', {}),
     amount = objects ? `${count(objects, 'file')} (${bytes(size)})` : 'All files';
-  const start = () => {
-    const task = run(deletes ? `Delete ${bucket}` : `Empty ${bucket}`, 'trash', async task => {
-      const done = await empty(place, task, bypass.checked);
-      if (task.faults.length) return `${count(done, 'entry', 'entries')} removed, ${number(task.faults.length)} failed`;
-      if (deletes) await s3.send('DELETE', { bucket });
-      return deletes ? 'Deleted' : `Emptied: ${count(done, 'entry', 'entries')} removed`;
-    });
-    task.finished.then(() => changed(task.state === 'done'));
-    return true;
+  const work = async ledger => {
+    if (deletes) return deleteBucket(place, ledger, bypass.checked);
+    await empty(place, ledger, bypass.checked);
+    return ledger.task.faults.length ? undefined : `Emptied: ${ledger.summary}`;
   };
+  const title = deletes ? `Delete ${bucket}` : `Empty ${bucket}`;
+  const summary = (done, failed) =>
+    `${count(done, 'entry', 'entries')} removed${failed ? `, ${number(failed)} failed` : ''}`;
+  const lockEffect = deletes
+    ? 'If any version is locked, nothing is deleted.'
+    : 'A file with a locked version is kept as it is, with all of its versions.';
   return confirm(
     {
       typed: bucket,
-      title: deletes ? `Delete ${bucket}?` : `Empty ${bucket}?`,
+      title: `${title}?`,
       action: deletes ? 'Delete the bucket' : 'Empty the bucket',
-      send: start,
+      send: () => !!runJob({ title, picture: 'trash', work, summary, ended: task => changed(task.state === 'done') }),
       text: `${amount}, all previous versions and all incomplete uploads will be permanently deleted. This cannot be undone.`,
     },
-    hasLock &&
+    !!lock?.xml && [
+      h('p', {}, `This bucket has Object Lock. ${lockEffect}`),
       check(
         'Bypass governance retention',
         bypass,
         'Requires the bypass permission. Files under compliance retention cannot be deleted.',
       ),
+    ],
   );
 }
 
+async function countUploads({ s3, bucket, signal }) {
+  const uploads = [];
+  for await (const upload of s3.listUploads(bucket, '', signal))
+    if (uploads.push(upload) === MOST_COUNTED_UPLOADS) break;
+  return uploads.length;
+}
+
+async function describeContents(place) {
+  const { s3, bucket, signal, objects, bytes: size, may } = place;
+  if (objects === undefined) return 'You do not have permission to view this bucket’s usage.';
+  const uploads = may('ListMultipartUploads') ? await countUploads(place) : 0,
+    least = uploads === MOST_COUNTED_UPLOADS ? 'at least ' : '',
+    note = uploads ? ` It also holds ${least}${count(uploads, 'unfinished upload')}.` : '';
+  if (objects || size) return `${count(objects, 'file')}, ${bytes(size)} in total.${note}`;
+  const isKnown = may('ListMultipartUploads') && may('ListObjectVersions');
+  const isEmpty = isKnown && !uploads && !(await s3.listVersions(bucket, '', { signal })).rows.length;
+  return isEmpty ? 'This bucket is empty.' : `This bucket has no current files.${note}`;
+}
+
 export const contents = (place, changed) =>
-  line('Contents', place.signal, () => ({
-    text:
-      place.objects === undefined
-        ? 'You do not have permission to view this bucket’s usage.'
-        : place.objects || place.bytes
-          ? `${count(place.objects, 'file')}, ${bytes(place.bytes)} in total.`
-          : 'This bucket is empty.',
+  line('Contents', place.signal, async () => ({
+    text: await describeContents(place),
     actions: [
       place.may('ListObjectVersions') && ['Space used', () => showSpace(place.s3, place.bucket, '')],
       place.may('ListObjectVersions') &&
@@ -97,7 +125,7 @@ export const contents = (place, changed) =>
     ],
   }));
 
-export const removal = place =>
+export const removal = (place, changed) =>
   line('Delete this bucket', place.signal, () => ({
     text: 'Permanently deletes the bucket and its contents.',
     actions: [
@@ -105,7 +133,8 @@ export const removal = place =>
         'Delete',
         async () => {
           await askRemoval(place, true, isDone => {
-            if (isDone && location.hash.startsWith(href('buckets/:bucket', { bucket: place.bucket })))
+            if (!isDone) changed();
+            else if (location.hash.startsWith(href('buckets/:bucket', { bucket: place.bucket })))
               location.hash = href('buckets');
           });
         },

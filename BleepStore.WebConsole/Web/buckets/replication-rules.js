@@ -6,7 +6,7 @@ import { S3 } from '../lib/s3.js';
 import { all, element, text } from '../lib/xml.js';
 import { pretty } from '../panels/editor.js';
 import { badge, entries, line } from '../panels/panels.js';
-import { read, ruleSaver } from './place.js';
+import { read, ruleSaver, wholeDocument } from './place.js';
 
 const SHOWN = [
   'ID',
@@ -17,6 +17,7 @@ const SHOWN = [
   'Destination',
   'DeleteMarkerReplication',
   'ExistingObjectReplication',
+  'SourceSelectionCriteria',
 ];
 const child = (node, name) => [...node.children].find(c => c.tagName === name);
 const others = (node, names) => [...node.children].filter(c => !names.includes(c.tagName)).map(c => pretty(c));
@@ -33,7 +34,8 @@ function placeOf(arn) {
 function ruleOf(node, index) {
   const isLegacy = !child(node, 'Filter'),
     destination = child(node, 'Destination'),
-    arn = text(destination, 'Bucket');
+    arn = text(destination, 'Bucket'),
+    criteria = child(node, 'SourceSelectionCriteria');
   return {
     node,
     id: text(node, 'ID'),
@@ -49,10 +51,13 @@ function ruleOf(node, index) {
     markers: isLegacy || isEnabled(child(node, 'DeleteMarkerReplication')),
     existing: isEnabled(child(node, 'ExistingObjectReplication')),
     deletes: isEnabled(child(node, 'DeleteReplication')),
+    kms: !!criteria && isEnabled(child(criteria, 'SseKmsEncryptedObjects')),
+    criteriaRest: criteria ? others(criteria, ['SseKmsEncryptedObjects']) : [],
+    key: text(destination, 'ReplicaKmsKeyID'),
     arn,
     ...placeOf(arn),
     rest: others(node, SHOWN),
-    destinationRest: others(destination, ['Bucket']),
+    destinationRest: others(destination, ['Bucket', 'EncryptionConfiguration']),
   };
 }
 
@@ -61,6 +66,11 @@ function written(rule) {
     rule.prefix && element('Prefix', rule.prefix),
     ...rule.tags.map(([k, v]) => element('Tag', [element('Key', k), element('Value', v)])),
   ].filter(Boolean);
+  const criteria = [
+    ...(rule.kms || rule.key ? [element('SseKmsEncryptedObjects', [status(rule.kms)])] : []),
+    ...rule.criteriaRest,
+  ];
+  const encryption = element('EncryptionConfiguration', rule.key ? [element('ReplicaKmsKeyID', rule.key)] : undefined);
   return element('Rule', [
     element('ID', rule.id),
     element('Priority', rule.priority),
@@ -68,14 +78,16 @@ function written(rule) {
     status(rule.isOn),
     element('DeleteMarkerReplication', [status(rule.markers)]),
     element('ExistingObjectReplication', rule.existing ? [status(true)] : undefined),
-    element('Destination', [element('Bucket', rule.arn), ...rule.destinationRest]),
+    element('SourceSelectionCriteria', criteria.length ? criteria : undefined),
+    element('Destination', [element('Bucket', rule.arn), encryption, ...rule.destinationRest]),
     ...rule.rest,
   ]);
 }
 
 const sentences = rule => [
-  `Copies ${rule.existing ? 'all' : 'new'} files${rule.prefix && ` in ${rule.prefix}`}${rule.tags.map(([k, v]) => ` with the tag ${k}: ${v}`).join('')}` +
+  `Copies ${rule.existing ? 'all' : 'new'} files${rule.prefix && ` in ${rule.prefix}`}${rule.tags.map(([k, v]) => ` with the tag “${k}: ${v}”`).join('')}` +
     ` to ${rule.bucket} on ${rule.target || 'this server'}.`,
+  !rule.kms && 'Files that are encrypted with SSE-KMS are left out.',
   rule.deletes
     ? 'Permanent deletions are replicated.'
     : rule.markers
@@ -89,6 +101,14 @@ const documentOf = (list, xml) =>
     ? element('ReplicationConfiguration', [element('Role', text(xml, 'Role') ?? ''), ...list.map(written)])
     : undefined;
 
+function describeKept({ tags, rest, criteriaRest, destinationRest }) {
+  const names = [...rest, ...criteriaRest, ...destinationRest].map(xml => /<(\w+)/.exec(xml)[1]);
+  const parts = [...tags.map(([k, v]) => `the tag filter “${k}: ${v}”`), ...names];
+  return (
+    parts.length > 0 && `These parts of the rule stay unchanged: ${parts.join(', ')}. To change them, use Edit XML.`
+  );
+}
+
 async function askRule({ admin }, rule, save) {
   const { targets } = await admin('GET', '/admin/replication/targets');
   const old = rule ?? {
@@ -98,7 +118,9 @@ async function askRule({ admin }, rule, save) {
     markers: false,
     existing: true,
     target: '',
-    rest: [element('SourceSelectionCriteria', [element('SseKmsEncryptedObjects', [status(true)])])],
+    kms: true,
+    rest: [],
+    criteriaRest: [],
     destinationRest: [],
   };
   const names = new Set(['', old.target, ...targets.map(target => target.name)]);
@@ -109,6 +131,11 @@ async function askRule({ admin }, rule, save) {
   const bucket = input({ value: old.bucket, required: true, autofocus: true }),
     prefix = input({ value: old.prefix, placeholder: 'All files' });
   const [existing, markers, isOn] = [old.existing, old.markers, old.isOn].map(checked => h('input', { checked }));
+  const key = input({ value: old.key, placeholder: 'Optional' }),
+    named = field('KMS key for the copies', key, 'A key that the other server has.'),
+    kept = describeKept(old);
+  const kms = h('input', { checked: old.kms, onchange: () => named.toggleAttribute('hidden', !kms.checked) });
+  named.hidden = !old.kms;
   const make = list => {
     const priority = old.priority ?? Math.max(0, ...list.map(r => r.priority)) + 1;
 
@@ -124,6 +151,8 @@ async function askRule({ admin }, rule, save) {
       prefix: prefix.value,
       existing: existing.checked,
       markers: markers.checked,
+      kms: kms.checked,
+      key: (kms.checked && key.value.trim()) || undefined,
       isOn: isOn.checked,
     };
   };
@@ -144,7 +173,10 @@ async function askRule({ admin }, rule, save) {
       markers,
       'At a destination without versioning, this permanently deletes the copy.',
     ),
+    check('Copy files that are encrypted with SSE-KMS', kms),
+    named,
     check('Enable this rule', isOn),
+    kept && h('p', { class: 'hint' }, kept),
   );
 }
 
@@ -170,9 +202,12 @@ export const rules = (context, bucket) =>
         send: () => save(rule),
         text: 'Existing copies are kept. If no other rule has this destination, changes that have not reached it are never sent.',
       });
+    const empty = '<ReplicationConfiguration>\n  <Role></Role>\n</ReplicationConfiguration>';
+    const [label, picture, editXml] = wholeDocument(place, 'replication', seen, empty, 'Replication rules');
     return {
       text: 'A rule copies this bucket’s files to another bucket or site in the background.',
       actions: [['Add a rule', () => askRule(context, undefined, save)]],
+      others: [[label, picture, async () => (await editXml()) && context.refresh()]],
       more:
         list.length > 0 &&
         entries(

@@ -1,5 +1,5 @@
 // The transitions of a lifecycle rule, which move files and noncurrent versions to a storage tier.
-import { count, day } from '../lib/format.js';
+import { utcDay } from '../lib/format.js';
 import { select } from '../lib/forms.js';
 import { all, element, text } from '../lib/xml.js';
 import { numeral, ticked } from '../panels/fields.js';
@@ -30,12 +30,6 @@ export const writeTransition = ({ isOld, days, date, keep, to }) =>
       ])
     : element('Transition', [element('Days', days), element('Date', date), element('StorageClass', to)]);
 
-/** Describes a transition of the files that `which` names. */
-export const describeTransition = ({ isOld, days = 0, date, keep, to }, which) =>
-  isOld
-    ? `Moves noncurrent versions of ${which} to ${to} after ${count(days, 'day')}${keep ? `, except the newest ${keep}` : ''}.`
-    : `Moves ${which} to ${to} ${date ? `starting ${day(date)}` : `${count(days, 'day')} after upload`}.`;
-
 /** Creates a form row for each transition, and an empty one of each kind while a class is unused. A date is kept, but is not editable. */
 export function transitionFields(given, classes) {
   const rows = [false, true].flatMap(isOld => {
@@ -54,7 +48,7 @@ export function transitionFields(given, classes) {
         `Move ${what}`,
         'to',
         to,
-        ...(t.date ? [`starting ${day(t.date)}`] : ['after', days, 'days']),
+        ...(t.date ? [`starting ${utcDay(t.date)}`] : ['after', days, 'days']),
       );
       return {
         element: row.element,

@@ -45,6 +45,9 @@ export function explain(error) {
   if (setting)
     return `The bucket’s public access block (${setting}) prevents this. To allow it, change Public access on the Access tab.`;
 
+  const target = error.detail?.('ArgumentName1');
+  if (target) return `${error.message}: ${target}. ${error.detail('ArgumentValue1') ?? ''}`;
+
   // The server names the policy or setting that denied a request, if the caller may know it.
   if (error.code === 'AccessDenied' && error.message && !/^Access ?Denied\.?$/i.test(error.message))
     return `Access denied. ${error.message.replace(/^Access Denied\. /, '')}`;

@@ -153,21 +153,16 @@ export class S3 {
     }
   }
 
-  /** Deletes objects or versions and returns the per-key errors. New delete markers are appended to `markers`. An object's `ifMatch` is the ETag that it must have. */
-  async remove(bucket, objects, { bypass, signal, markers } = {}) {
+  /** Deletes objects or versions and returns the per-key errors. An object's `ifMatch` is the ETag that it must have. */
+  async remove(bucket, objects, { bypass, signal, tries } = {}) {
     const errors = [];
     for (let at = 0; at < objects.length; at += DELETE_BATCH_SIZE) {
       const batch = objects.slice(at, at + DELETE_BATCH_SIZE);
-      const body = `${element('Delete', [element('Quiet', String(!markers)), ...batch.map(o => element('Object', [element('Key', o.key), element('VersionId', o.version), element('ETag', o.ifMatch)]))])}`;
+      const body = `${element('Delete', [element('Quiet', 'true'), ...batch.map(o => element('Object', [element('Key', o.key), element('VersionId', o.version), element('ETag', o.ifMatch)]))])}`;
       const headers = bypass ? { 'x-amz-bypass-governance-retention': 'true' } : {};
       const { xml } = await withRetries(
         () => this.send('POST', { bucket, query: { delete: '' }, body, headers, signal }),
-        { signal },
-      );
-      markers?.push(
-        ...all(xml, 'Deleted')
-          .filter(d => text(d, 'DeleteMarker') === 'true')
-          .map(d => ({ key: text(d, 'Key'), version: text(d, 'DeleteMarkerVersionId'), isMarker: true })),
+        { signal, tries },
       );
       errors.push(
         ...all(xml, 'Error').map(e => ({
@@ -212,16 +207,18 @@ export class S3 {
     );
   }
 
-  completeUpload(bucket, key, uploadId, tags, headers) {
+  completeUpload(bucket, key, uploadId, tags, headers, retries = {}) {
     const parts = tags.map((tag, i) => element('Part', [element('PartNumber', i + 1), element('ETag', tag)]));
-    return withRetries(() =>
-      this.send('POST', {
-        bucket,
-        key,
-        query: { uploadId },
-        headers,
-        body: `${element('CompleteMultipartUpload', parts)}`,
-      }),
+    return withRetries(
+      () =>
+        this.send('POST', {
+          bucket,
+          key,
+          query: { uploadId },
+          headers,
+          body: `${element('CompleteMultipartUpload', parts)}`,
+        }),
+      retries,
     );
   }
 
@@ -275,9 +272,9 @@ export class S3 {
     }
   }
 
-  /** Returns { public, archived } for each of up to 50 files, or {} for a file that the user cannot read. */
+  /** Returns { public, archived } for each of up to 50 files, or {} for a file that the user cannot read. A `planned` file need not exist. */
   async marks(bucket, files, signal) {
-    const body = files.map(({ key, version }) => ({ key, version }));
+    const body = files.map(({ key, version, planned }) => ({ key, version, planned }));
     return withRetries(
       async () =>
         adminRequest(await this.#session.keys(), 'POST', '/console/file-marks', { query: { bucket }, body, signal }),
@@ -339,13 +336,13 @@ export class S3 {
    * Creates a share link, and returns { url, until }. Without `seconds`, the link lasts as long as the temporary credentials.
    * A presigned URL expires with its credentials, so a longer link needs the long-term key, and may prompt for it.
    */
-  async share(bucket, key, { version, seconds, name }) {
+  async share(bucket, key, { version, seconds, name, type }) {
     const session = this.#session;
     let keys = await session.keys();
     if (seconds && (session.hasLongTermKey || seconds > session.secondsLeft))
       keys = await session.signingKey('Your secret key is required to create a link that outlasts this session.');
     const lifetime = Math.min(seconds ?? Infinity, keys.token ? session.secondsLeft : Infinity);
-    const url = this.#link(keys, bucket, key, { version, name, seconds: lifetime, base: this.#shareEndpoint });
+    const url = this.#link(keys, bucket, key, { version, name, type, seconds: lifetime, base: this.#shareEndpoint });
     return { url, until: +clock.now() + lifetime * 1000 };
   }
 

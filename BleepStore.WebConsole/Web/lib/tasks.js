@@ -44,6 +44,7 @@ export const place = () => [tray, told];
  *               `task.progress(done, total)` and `task.say(text)` to report progress;
  *               `task.waits(text)` to explain a stall;
  *               `task.faults` to record failures as [name, reason], and `task.retry` to offer a retry;
+ *               `task.unfinished` to say how far it got, if it throws;
  *               `task.leave()` to remove the task from the tray.
  */
 export function run(title, picture, work) {
@@ -71,6 +72,13 @@ export function run(title, picture, work) {
       Object.assign(task, { text, isWaiting: true });
       changed();
     },
+    /** Reports a failure that became known only after the task had ended. */
+    failsLate(error) {
+      Object.assign(task, { state: 'failed', text: explain(error) });
+      if (!tasks.includes(task)) tasks.unshift(task);
+      told.textContent = `${task.title}: ${task.text}`;
+      changed();
+    },
     leave() {
       tasks.splice(tasks.indexOf(task), 1);
       changed();
@@ -85,7 +93,8 @@ export function run(title, picture, work) {
       task.state = task.faults.length ? 'failed' : 'done';
       task.text = text ?? '';
     } catch (e) {
-      Object.assign(task, isAbort(e) ? { state: 'stopped', text: 'Stopped' } : { state: 'failed', text: explain(e) });
+      task.state = isAbort(e) ? 'stopped' : 'failed';
+      task.text = [isAbort(e) ? 'Stopped.' : explain(e), task.unfinished].filter(Boolean).join(' ');
     }
     told.textContent = `${task.title}: ${task.text}`;
     changed();
@@ -114,9 +123,9 @@ function draw() {
         : 'Done';
   clear.hidden = busy > 0;
 
-  // Hide the tray after a delay if no task failed.
+  // Hide the tray after a delay if no task failed or can be finished.
   clearTimeout(leaving);
-  if (!busy && tasks.length && !failed)
+  if (!busy && tasks.length && !failed && !tasks.some(t => t.state === 'stopped' && t.retry))
     leaving = setTimeout(() => {
       if (!tray.matches(':hover, :focus-within')) {
         tasks.length = 0;

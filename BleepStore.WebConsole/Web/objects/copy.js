@@ -2,7 +2,9 @@
 import { explain } from '../lib/errors.js';
 import { visible } from '../lib/format.js';
 import { say } from '../lib/notices.js';
+import { pairsText } from '../lib/edits.js';
 import { all, text } from '../lib/xml.js';
+import { haveSameBytes, openContent, unlessUnreadable } from './compare.js';
 
 const MAX_SINGLE_COPY = 5 * 2 ** 30,
   PART_SIZE = 2 ** 30;
@@ -22,7 +24,7 @@ export const metadataOf = headers => pick(headers, METADATA);
  * @param target            { bucket, key }
  * @param options.isMove    The copy replaces the source, so within a bucket it also keeps the ACL, retention and legal hold.
  * @param options.grants    The ACL of the copy, as request headers.
- * @param options.isNew     Fails instead of overwriting an object.
+ * @param options.isNew     Fails instead of overwriting an object. An identical object counts as the copy, because a response can be lost.
  * @param options.metadata  Replaces the content headers and user metadata.
  */
 export async function copyObject(s3, source, target, { isMove, isNew, grants, metadata, signal } = {}) {
@@ -71,7 +73,10 @@ export async function copyObject(s3, source, target, { isMove, isNew, grants, me
         signal,
       );
   } catch (e) {
-    if (e.status === 412) throw new Error('The file changed during the copy, or the destination already exists.');
+    if (e.status === 412 || e.code === 'PreconditionFailed') {
+      if (isNew && (await isCopy(s3, source, current, target, signal).catch(unlessUnreadable))) return current.etag;
+      throw new Error('The file changed during the copy, or a different file has its name at the destination.');
+    }
     if (e.code === 'AccessDenied' && Object.keys(protection).length)
       throw new Error(
         `${explain(e).replace(/\.?$/, '.')} Keeping this file’s ACL, retention or legal hold requires permission to set them.`,
@@ -79,6 +84,18 @@ export async function copyObject(s3, source, target, { isMove, isNew, grants, me
     throw e;
   }
   return current.etag;
+}
+
+/** True if the target has the source's content, metadata and tags. Entity tags can differ for the same content, so it may read both. */
+async function isCopy(s3, source, headers, target, signal) {
+  const found = await s3.head(target.bucket, target.key, undefined, signal);
+  const describe = async (file, ofFile) => {
+    const tags = ofFile['x-amz-tagging-count'] ? await s3.tags(file.bucket, file.key, file.version, signal) : [];
+    return [ofFile['content-length'], pairsText(Object.entries(metadataOf(ofFile))), pairsText(tags)].join('\0');
+  };
+  if ((await describe(source, headers)) !== (await describe(target, found))) return false;
+  if (found.etag === headers.etag) return true;
+  return haveSameBytes(await openContent(s3, source, signal), await openContent(s3, target, signal));
 }
 
 /**

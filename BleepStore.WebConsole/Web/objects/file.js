@@ -1,7 +1,6 @@
 // The file details panel: preview, properties, metadata, tags, Object Lock and versions.
 import { ask, confirm, open } from '../lib/dialogs.js';
 import { button, fill, h, icon, menu, tool } from '../lib/dom.js';
-import { download } from '../lib/download.js';
 import { onConflict, pairsText, saveEdit } from '../lib/edits.js';
 import { explain, isAbort } from '../lib/errors.js';
 import { bytes, date, number, visible } from '../lib/format.js';
@@ -9,24 +8,16 @@ import { check, field, input, select } from '../lib/forms.js';
 import { attempt, say } from '../lib/notices.js';
 import { clock } from '../lib/sign.js';
 import { pairs } from '../panels/fields.js';
-import { copyOrMove, nameOf, remove, rename } from './actions.js';
 import { archivedNotice, isArchived, restoredUntil } from './archived.js';
+import { commandsFor, menuItemOf } from './commands.js';
 import { copyObject, metadataOf } from './copy.js';
+import { nameOf } from './plan.js';
 import { preview } from './preview.js';
-import { copyUrl } from './public.js';
-import { share } from './share.js';
-import { versionList } from './versions.js';
-
-/** Downloads a file. Sends HEAD first, because errors in the download frame would be invisible. */
-export const save = attempt(async (s3, bucket, item) => {
-  if (await isArchived(s3, bucket, item, await s3.head(bucket, item.key, item.version)))
-    throw new Error(explain({ code: 'InvalidObjectState' }));
-  download(await s3.link(bucket, item.key, { version: item.version, name: nameOf(item) }));
-});
+import { acceptsOverwrite, versionList } from './versions.js';
 
 /**
  * Opens the details panel. Returns `close`, and `drawSteps`, which must be called when the list has changed.
- * @param place       { s3, session, bucket, prefix, isVersioned, checkVersioning, hasLock, may, changed }
+ * @param place       { s3, session, bucket, prefix, versioning, isVersioned, checkVersioning, hasLock, may, changed }
  * @param navigation  { neighbor, replace, push, closed }. `neighbor` returns the listed file at an offset from this one.
  *                    `replace` shows another file instead of this one, and `push` shows another file until its panel is closed
  */
@@ -50,14 +41,19 @@ export function openFile(place, item, { neighbor, replace, push, closed }) {
   body.closest('dialog').addEventListener('keydown', e => {
     // Alt+Left and Command+Left are the browser's Back.
     const offset = !e.altKey && !e.metaKey && { ArrowLeft: -1, ArrowRight: 1 }[e.key];
-    if (offset && !e.target.closest('input, select, textarea, video, audio, pre')) step(offset);
+    if (offset && !e.target.closest('.menu, input, select, textarea, video, audio, pre')) step(offset);
   });
 
   // A failure replaces the content too, because the file that was shown may be gone.
   let latest;
+  const history = () =>
+    place.versioning !== '' &&
+    !item.version &&
+    place.may('ListObjectVersions') &&
+    section('Versions', true, versionList(place, item, { signal: stop.signal, view: push, reload }));
   const reload = async () => {
-    const loading = loadContent(place, item, { signal: stop.signal, reload, close, push }).catch(
-      e => !isAbort(e) && h('p', { role: 'alert' }, explain(e)),
+    const loading = loadContent(place, item, { signal: stop.signal, reload, close, push, history }).catch(
+      e => !isAbort(e) && [h('p', { role: 'alert' }, explain(e)), e.status === 404 && history()],
     );
     latest = loading;
     const content = await loading;
@@ -70,32 +66,25 @@ export function openFile(place, item, { neighbor, replace, push, closed }) {
   return { close, drawSteps };
 }
 
-async function loadContent(place, item, { signal, reload, close, push }) {
+async function loadContent(place, item, { signal, reload, close, push, history }) {
   const { s3, bucket, may } = place;
   const [headers, [marks]] = await Promise.all([
     s3.head(bucket, item.key, item.version, signal),
     s3.marks(bucket, [item], signal).catch(() => [{}]),
   ]);
   const full = { ...item, size: +headers['content-length'], modified: headers['last-modified'] };
-  const hasVersions = (place.isVersioned || headers['x-amz-version-id']) && may('ListObjectVersions');
+  const hasVersions = place.versioning || headers['x-amz-version-id'];
   return [
     item.version && versionNotice(full, push),
     (await isArchived(s3, bucket, item, headers))
       ? archivedNotice(place, item, reload)
-      : preview(s3, bucket, full, headers['content-type'], signal),
-    h(
-      'div',
-      { class: 'actions' },
-      button('Download', () => save(s3, bucket, item), { icon: 'download', look: 'main' }),
-      button('Share', () => share(place, item), { icon: 'link' }),
-      marks.public && button('Copy URL', () => copyUrl(place, item), { icon: 'globe' }),
-      !item.version && moreActions(place, item, close),
-    ),
+      : preview(s3, bucket, full, headers, signal),
+    actions(place, { key: item.key, version: item.version, etag: headers.etag, details: marks }, close),
     properties(full, headers, bucket, marks.public && s3.publicUrl(bucket, item)),
     metadata(place, full, headers, reload),
     may('GetObjectTagging') && tags(place, item, headers, signal, reload),
     place.hasLock && protection(place, item, headers, reload),
-    hasVersions && !item.version && section('Versions', true, versionList(place, item, { signal, view: push, reload })),
+    !!hasVersions && history(),
   ];
 }
 
@@ -108,22 +97,23 @@ const versionNotice = ({ key, modified }, push) =>
     button('Show current', () => push({ key })),
   );
 
-function moreActions(place, item, close) {
-  const { s3, bucket, prefix, may } = place;
+function actions(place, item, close) {
   const changed = () => {
     close();
     place.changed();
   };
-  const closing = { ...place, changed };
-  const showMenu = () =>
-    menu(more, [
-      may('PutObject') && may('DeleteObject') && ['Rename', 'edit', () => rename(s3, bucket, item, closing)],
-      ['Copy to…', 'copy', () => copyOrMove(s3, bucket, prefix, [item], false, place)],
-      may('DeleteObject') && ['Move to…', 'move', () => copyOrMove(s3, bucket, prefix, [item], true, closing)],
-      may('DeleteObject') && ['Delete', 'trash', () => remove(s3, bucket, [item], closing), 'danger'],
-    ]);
-  const more = tool('More actions', 'more', showMenu, { 'aria-haspopup': 'menu' });
-  return more;
+
+  // The folder's permissions are only a guess for this file, which the user has just read.
+  const may = name => name === 'GetObject' || place.may(name);
+  const commands = commandsFor({ may }, item.version ? 'earlier' : 'current', [item]);
+  const buttonOf = ({ label, icon, run }, i) =>
+    button(label, () => run(place, [item]), { icon, look: i ? '' : 'main' });
+  const others = commands
+    .filter(command => command.also?.includes('more'))
+    .map(command => menuItemOf(command, command.removes ? { ...place, changed } : place, [item]));
+  const more = tool('More actions', 'more', () => menu(more, others), { 'aria-haspopup': 'menu' });
+  const buttons = commands.filter(command => command.also?.includes('buttons')).map(buttonOf);
+  return h('div', { class: 'actions' }, buttons, others.length > 0 && more);
 }
 
 const section = (title, isOpen, ...children) =>
@@ -158,7 +148,19 @@ const properties = (item, headers, bucket, publicUrl) =>
     ]),
   );
 
-function metadata({ s3, bucket, may, changed }, item, headers, reload) {
+function readMetadata(lines) {
+  const rows = lines.read().map(([name, value]) => [name.trim().toLowerCase(), value]);
+  for (const [i, [name]] of rows.entries()) {
+    if (!/^[\w!#$%&'*+.^`|~-]+$/.test(name))
+      throw new Error(`${visible(name)} is not a valid name. Use the letters a to z, digits and hyphens.`);
+    if (rows.findIndex(([other]) => other === name) < i)
+      throw new Error(`The name ${name} is used twice. Names ignore case, and each can have one value.`);
+  }
+  return rows.map(([name, value]) => [`x-amz-meta-${name}`, value]);
+}
+
+function metadata(place, item, headers, reload) {
+  const { s3, bucket, may, changed } = place;
   const userMetadata = Object.entries(headers)
     .filter(([k]) => k.startsWith('x-amz-meta-'))
     .map(([k, v]) => [k.slice(11), v]);
@@ -170,7 +172,7 @@ function metadata({ s3, bucket, may, changed }, item, headers, reload) {
       const kept = Object.fromEntries(
         Object.entries(metadataOf(current)).filter(([k]) => !k.startsWith('x-amz-meta-')),
       );
-      const meta = lines.read().map(([k, v]) => [`x-amz-meta-${k.trim().toLowerCase()}`, v]);
+      const meta = readMetadata(lines);
       const replaced = { ...kept, 'content-type': type.value, ...Object.fromEntries(meta) };
       if (cache.value) replaced['cache-control'] = cache.value;
       else delete replaced['cache-control'];
@@ -180,7 +182,11 @@ function metadata({ s3, bucket, may, changed }, item, headers, reload) {
       {
         title: 'Edit metadata',
         action: 'Save',
-        send: () =>
+        send: async () =>
+          (await acceptsOverwrite(place, 'rewrite', {
+            key: item.key,
+            version: headers['x-amz-version-id'] ?? 'null',
+          })) &&
           saveEdit({
             seen: headers,
             read: () => s3.head(bucket, item.key),
@@ -262,10 +268,10 @@ function bypassReason(headers, mode, until) {
 }
 
 /** Asks before a change that is irreversible or bypasses governance. Resolves to false if the user declines. */
-async function confirmRetention(mode, day, reason) {
+async function confirmRetention(mode, until, reason) {
   const bypass = reason && `${reason} It requires the permission to bypass governance retention.`;
   if (mode === 'COMPLIANCE') {
-    const warning = `Even administrators cannot delete this version until ${day}. This cannot be undone.`;
+    const warning = `Even administrators cannot delete this version until ${date(until)}. This cannot be undone.`;
     return !!(await confirm(
       { title: 'Apply compliance retention?', text: warning, action: 'Apply' },
       bypass && h('p', {}, bypass),
@@ -273,6 +279,9 @@ async function confirmRetention(mode, day, reason) {
   }
   return !bypass || !!(await confirm({ title: 'Bypass governance retention?', text: bypass, action: 'Bypass' }));
 }
+
+/** Returns the day in the browser's time zone, as a date field shows it. */
+const localDay = time => new Date(time - time.getTimezoneOffset() * 60_000).toISOString().slice(0, 10);
 
 function protection({ s3, bucket, may }, item, headers, reload) {
   const mode = headers['x-amz-object-lock-mode'],
@@ -288,10 +297,16 @@ function protection({ s3, bucket, may }, item, headers, reload) {
       ],
       mode ?? '',
     );
-    const day = input({ type: 'date', value: (until ?? new Date(Date.now() + 30 * 864e5).toISOString()).slice(0, 10) });
-    const days = field('Retain until', day),
+    const storedDay = until && localDay(new Date(until));
+    const day = input({
+      type: 'date',
+      required: true,
+      value: storedDay ?? localDay(new Date(Date.now() + 30 * 864e5)),
+    });
+    const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
+    const days = field('Retain until', day, `The retention lasts through the end of this day. Time zone: ${zone}.`),
       shown = () => {
-        days.hidden = !how.value;
+        days.hidden = day.disabled = !how.value;
       };
     how.addEventListener('change', shown);
     shown();
@@ -300,16 +315,16 @@ function protection({ s3, bucket, may }, item, headers, reload) {
         title: 'Protect this version',
         action: 'Save',
         send: async () => {
-          const setsRetention = how.value !== (mode ?? '') || (!!how.value && day.value !== until?.slice(0, 10)),
+          const setsRetention = how.value !== (mode ?? '') || (!!how.value && day.value !== storedDay),
             setsHold = hold.checked !== isHeld;
           // A change of the mode alone keeps the time of day, which the field does not show.
-          const end = new Date(day.value === until?.slice(0, 10) ? until : day.value);
+          const end = new Date(day.value === storedDay ? until : `${day.value}T23:59:59`);
           let isDeclined = false;
           const edited = [...(setsRetention ? ['mode', 'retain-until-date'] : []), ...(setsHold ? ['legal-hold'] : [])];
           const write = async current => {
             const version = current['x-amz-version-id'],
               reason = bypassReason(current, how.value, end);
-            isDeclined = setsRetention && !(await confirmRetention(how.value, day.value, reason));
+            isDeclined = setsRetention && !(await confirmRetention(how.value, end, reason));
             if (isDeclined) return;
             if (setsRetention) await s3.putRetention(bucket, item.key, version, how.value, end, !!reason);
             if (setsHold) await s3.putLegalHold(bucket, item.key, version, hold.checked);
@@ -332,15 +347,21 @@ function protection({ s3, bucket, may }, item, headers, reload) {
       reload();
     }
   });
+
+  // The server omits the headers that the user may not read.
+  const isKnown = may('GetObjectRetention') && may('GetObjectLegalHold'),
+    isLocked = isHeld || Date.parse(until) > clock.now();
   return section(
     'Protection',
     true,
-    until || isHeld
-      ? facts([
-          ['Retained until', until && `${date(until)}${mode === 'COMPLIANCE' ? ' (compliance)' : ''}`],
-          ['Legal hold', isHeld && 'On (blocks deletion)'],
-        ])
-      : h('p', { class: 'soft' }, 'This version can be deleted.'),
-    may('PutObjectRetention') && button('Change', edit, { icon: 'lock' }),
+    (!!until || isHeld) &&
+      facts([
+        ['Retained until', until && `${date(until)} (${mode.toLowerCase()})`],
+        ['Legal hold', isHeld && 'On (blocks deletion)'],
+      ]),
+    !isKnown &&
+      h('p', { class: 'soft' }, 'You do not have permission to see every lock, so this version may be protected.'),
+    isKnown && !isLocked && h('p', { class: 'soft' }, 'This version can be deleted.'),
+    isKnown && may('PutObjectRetention') && button('Change', edit, { icon: 'lock' }),
   );
 }

@@ -1,22 +1,31 @@
 // The Public and Archived marks in the file list. The server works them out for the visible rows only.
 import { button, h, icon } from '../lib/dom.js';
-import { labelOf } from './actions.js';
 import { restoreArchived } from './archived.js';
+import { isTooLong, labelOf } from './plan.js';
 
 // The server's limit for one request.
-const BATCH_SIZE = 50;
+export const MARKS_PER_REQUEST = 50;
 
 const isFile = item => !item.isFolder && !item.isMarker;
 
+// A folder is public if a new file in it would be.
+const questionOf = item => (item.isFolder ? { key: `${item.key}any`, planned: true } : item);
+
 /** The `details` option of the grid. */
-export const markDetails = (s3, bucket, signal) => ({
-  batchSize: BATCH_SIZE,
+export const markDetails = view => ({
+  batchSize: MARKS_PER_REQUEST,
   async load(items) {
-    const files = items.filter(isFile),
-      found = files.length ? await s3.marks(bucket, files, signal) : [];
-    return items.map(item => found[files.indexOf(item)] ?? {});
+    const { s3, bucket, signal } = view;
+    if (view.showsDeleted) return Promise.all(items.map(item => findDeletion(view, item)));
+    const asked = items.filter(item => !item.isMarker && !isTooLong(questionOf(item).key)),
+      found = asked.length ? await s3.marks(bucket, asked.map(questionOf), signal) : [];
+    return items.map(item => found[asked.indexOf(item)] ?? {});
   },
 });
+
+async function findDeletion({ s3, bucket, signal }, { key, isFolder }) {
+  return { deleted: isFolder && !(await s3.list(bucket, key, { max: 1, delimiter: '', signal })).rows.length };
+}
 
 const mark = (text, picture, look, title) =>
   h('b', { class: `badge ${look}`, title }, icon(picture), h('span', {}, text));
@@ -28,12 +37,13 @@ export function marks(place, item) {
     details.error &&
       isFile(item) &&
       mark('Unknown', 'alert', '', `Failed to check whether this file is public or archived. ${details.error}`),
+    details.deleted && mark('Deleted', 'trash', 'bad', 'Every file in this folder is deleted.'),
     details.public &&
       mark(
         'Public',
         'globe',
         'bad',
-        'Anyone who can reach this server is allowed to read this file without credentials.',
+        `Anyone who can reach this server is allowed to read ${item.isFolder ? 'files in this folder' : 'this file'} without credentials.`,
       ),
     details.archived && mark('Archived', 'archive', 'warn', 'Restore this file to preview, download or copy it.'),
     details.archived &&

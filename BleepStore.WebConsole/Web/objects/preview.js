@@ -2,9 +2,11 @@
 import { fill, h, icon } from '../lib/dom.js';
 import { explain, isAbort } from '../lib/errors.js';
 import { bytes } from '../lib/format.js';
+import { openContent } from './compare.js';
 
 const SHOWN = 256 * 1024,
-  LARGEST_IMAGE = 60 * 2 ** 20;
+  LARGEST_IMAGE = 60 * 2 ** 20,
+  FRESH_LINK = 60_000;
 const types = {
   image: {
     png: 'image/png',
@@ -57,12 +59,15 @@ export function kindOf(key, type = '') {
 }
 
 /** Returns an element that loads the preview asynchronously. */
-export function preview(s3, bucket, item, type, signal) {
-  const kind = kindOf(item.key, type),
+export function preview(s3, bucket, item, headers, signal) {
+  const type = headers['content-type'],
+    kind = kindOf(item.key, type),
     box = h('div', { class: `preview ${kind}` });
   const show = async () => {
     if (item.size === 0) return h('p', { class: 'soft' }, 'This file is empty.');
-    if (kind === 'text') return text(s3, bucket, item, signal);
+    const encoding = headers['content-encoding'];
+    if (kind === 'text')
+      return encoding ? encodedText(s3, bucket, item, encoding, signal) : text(s3, bucket, item, signal);
     if (!types[kind] || (kind === 'image' && item.size > LARGEST_IMAGE))
       return [
         icon(kind),
@@ -74,27 +79,56 @@ export function preview(s3, bucket, item, type, signal) {
       ];
 
     // Override the stored content type so that a file with a media extension is never rendered as HTML.
-    const url = await s3.link(bucket, item.key, {
-        version: item.version,
-        type: types[kind][extension(item.key)] ?? type,
-      }),
+    const link = () =>
+      s3.link(bucket, item.key, { version: item.version, type: types[kind][extension(item.key)] ?? type });
+    const url = await link(),
       name = item.key.split('/').pop();
-    const broken = () =>
-      fill(
-        box,
-        icon(kind),
-        h('p', { class: 'soft' }, 'The browser cannot show this file. It may be corrupt or have the wrong extension.'),
-      );
+    let linkedAt = Date.now();
+
+    // The element reports an outage and an expired link like a corrupt file.
+    const recover = async ({ target: media }) => {
+      await s3.head(bucket, item.key, item.version, signal);
+      if (kind === 'image' || Date.now() - linkedAt < FRESH_LINK) {
+        const reason = 'The browser cannot show this file. It may be corrupt or have the wrong extension.';
+        fill(box, icon(kind), h('p', { class: 'soft' }, reason));
+        return;
+      }
+      const { currentTime, paused } = media;
+      linkedAt = Date.now();
+      media.src = await link();
+      media.currentTime = currentTime;
+      media.autoplay = !paused;
+    };
+    const broken = event => recover(event).catch(report);
     if (kind === 'image') return h('img', { src: url, alt: name, onerror: broken });
     if (kind === 'pdf') return h('iframe', { src: url, title: name });
     return h(kind, { src: url, controls: true, preload: 'metadata', 'aria-label': name, onerror: broken });
   };
-  show()
-    .then(shown => fill(box, shown))
-    .catch(e => {
-      if (!isAbort(e)) fill(box, icon('alert'), h('p', { role: 'alert' }, explain(e)));
-    });
+  const report = e => {
+    if (!isAbort(e)) fill(box, icon('alert'), h('p', { role: 'alert' }, explain(e)));
+  };
+  show().then(shown => fill(box, shown), report);
   return box;
+}
+
+// The browser cannot decode a range of a compressed file, so read from the start, and stop when there is enough.
+async function encodedText(s3, bucket, item, encoding, signal) {
+  let shown = '';
+  try {
+    const content = await openContent(s3, { ...item, bucket }, signal);
+    const reader = content.pipeThrough(new TextDecoderStream()).getReader();
+    for (let part = await reader.read(); !part.done && shown.length <= SHOWN; part = await reader.read())
+      shown += part.value;
+    await reader.cancel();
+  } catch (e) {
+    if (isAbort(e) || e.status > 0) throw e;
+    await s3.head(bucket, item.key, item.version, signal);
+    throw new Error(`The file’s Content-Encoding is ${encoding}, but the browser cannot decode it.`);
+  }
+  return [
+    h('pre', { tabindex: '0', 'aria-label': 'Content' }, shown.slice(0, SHOWN)),
+    shown.length > SHOWN && h('p', { class: 'hint' }, 'Showing the beginning of the file.'),
+  ];
 }
 
 async function text(s3, bucket, item, signal) {

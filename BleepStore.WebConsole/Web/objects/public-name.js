@@ -1,10 +1,12 @@
-// Warns before a rename or move of something that the bucket policy makes public by name. The policy does not follow the files.
+// Warns before a rename, move or deletion of something that the bucket policy makes public by name. The policy does not follow the files.
 import { findRestriction } from '../buckets/access.js';
 import { read } from '../buckets/place.js';
 import { h } from '../lib/dom.js';
 import { explain } from '../lib/errors.js';
 import { count, visible } from '../lib/format.js';
 import { literal } from '../panels/policies.js';
+import { MARKS_PER_REQUEST } from './marks.js';
+import { isTooLong, parentOf } from './plan.js';
 import { isForEveryone, policyOf, several } from './public.js';
 
 const SAMPLED_FILES = 50;
@@ -28,14 +30,30 @@ export function publicNameWarning(place, items) {
   return { element, wasShown };
 }
 
-async function checkPolicy(place, items) {
-  const { Statement: statements } = policyOf(await read(place, 'policy'));
+/** Returns the warning for a deletion, or undefined. */
+export const findPublicNote = (place, items) =>
+  place.may('GetBucketPolicy') ? checkPolicy(place, items, 'To end that, edit the policy') : checkNames(place, items);
+
+// Without the policy, a folder is singled out if a new file would be public in it, but not next to it.
+async function checkNames({ s3, bucket }, items) {
+  const folders = items.filter(item => item.isFolder && !isTooLong(`${item.key}any`)).slice(0, MARKS_PER_REQUEST / 2);
+  const names = folders.flatMap(({ key }) => [key, parentOf(key)]).map(key => ({ key: `${key}any`, planned: true }));
+  const marks = names.length ? await s3.marks(bucket, names) : [];
+  const named = folders.find((_, i) => marks[2 * i].public && !marks[2 * i + 1].public);
+  return (
+    named &&
+    `The name ${visible(named.key)} stays public, also for files that are stored there later. Ask the bucket’s owner to check the policy.`
+  );
+}
+
+async function checkPolicy(place, items, advice = 'The policy does not follow the files, so edit it') {
+  const { Statement: statements } = policyOf(await read({ s3: place.s3, bucket: place.bucket }, 'policy'));
   const patterns = statements.filter(isForEveryone).flatMap(s => several(s.Resource));
   const named = items.filter(item => patterns.some(pattern => names(pattern, place.bucket, item)));
   if (!named.length || (await findRestriction(place))) return undefined;
   const subject = named.length === 1 ? visible(named[0].key) : count(named.length, 'item');
   const where = named.some(item => item.isFolder) ? 'files in ' : '';
-  return `The bucket policy allows public access to ${where}${subject}. The old name stays public, also for files that are stored there later. The policy does not follow the files, so edit it on the Access tab.`;
+  return `The bucket policy allows public access to ${where}${subject}. The old name stays public, also for files that are stored there later. ${advice} on the Access tab.`;
 }
 
 /** True if a resource pattern singles out the item or something in it. A pattern for the whole parent folder does not. */
@@ -44,7 +62,7 @@ function names(pattern, bucket, { key, isFolder }) {
   const arn = arnOf(key);
   if (isFolder ? pattern.startsWith(arn) : pattern === arn) return true;
   const start = pattern.slice(0, -1);
-  const parent = arnOf(key.replace(/[^/]*\/?$/, ''));
+  const parent = arnOf(parentOf(key));
   return pattern.endsWith('*') && arn.startsWith(start) && start.length > parent.length;
 }
 

@@ -1,12 +1,11 @@
 // Restores deleted files. A key that is not deleted is never changed.
 import { ask } from '../lib/dialogs.js';
 import { fill, h } from '../lib/dom.js';
-import { explain } from '../lib/errors.js';
 import { count, moment, number, visible } from '../lib/format.js';
 import { attempt, say } from '../lib/notices.js';
-import { run } from '../lib/tasks.js';
 import { choices } from '../panels/fields.js';
 import { restoreVersion } from './copy.js';
+import { runJob } from './runner.js';
 
 const MOST_LISTED = 100,
   LARGE_BATCH = 100;
@@ -44,8 +43,9 @@ async function* listDeleted(s3, bucket, item, signal) {
   } while (token);
 }
 
-/** Returns how many files were restored, and adds the others to `faults`. */
-async function undelete(s3, bucket, files, { signal, faults }) {
+/** Removes the files' delete markers, or copies their newest versions. Both are safe to repeat. */
+async function undelete(s3, bucket, files, ledger) {
+  const { signal } = ledger;
   // The version ID "null" is reused, so removing such a marker could remove a file that was uploaded since the listing.
   const copied = new Set(files.filter(file => file.markers.some(marker => marker.version === 'null'))),
     failed = new Map();
@@ -56,48 +56,42 @@ async function undelete(s3, bucket, files, { signal, faults }) {
   );
   for (const error of errors) {
     if (error.code === 'AccessDenied') copied.add(files.find(file => file.key === error.key));
-    else failed.set(error.key, explain(error));
+    else failed.set(error.key, error);
   }
   for (const { key, version } of copied) {
     try {
       await restoreVersion(s3, { bucket, key, version }, { isNew: true, signal });
     } catch (e) {
-      signal.throwIfAborted();
-      failed.set(key, explain(e));
+      failed.set(key, e);
+      if (e.status === 0 || signal.aborted) break;
     }
   }
-  faults.push(...failed);
-  return files.length - failed.size;
+  for (const [key, error] of failed) ledger.fail(key, error);
+  ledger.add(files.length - failed.size);
 }
 
 /** Restores the deleted files of the items for which `wanted(file, item)` is true. */
-export async function restoreWhere(s3, bucket, items, wanted, { name, changed }) {
-  let restored = 0;
-  const task = run(`Restore ${name}`, 'history', async task => {
+export function restoreWhere(s3, bucket, items, wanted, { name, changed }) {
+  const work = async ledger => {
     for (const item of items) {
-      for await (const files of listDeleted(s3, bucket, item, task.signal)) {
-        restored += await undelete(
+      for await (const files of listDeleted(s3, bucket, item, ledger.signal))
+        await undelete(
           s3,
           bucket,
           files.filter(file => wanted(file, item)),
-          task,
+          ledger,
         );
-        task.say(count(restored, 'file'));
-      }
     }
-    return `${count(restored, 'file')} restored`;
-  });
-  await task.finished;
-  changed();
-  if (task.state !== 'done') return;
-  task.leave();
-  say(
-    !restored
-      ? `Nothing to restore in ${name}`
-      : items.length === 1
-        ? `${name} restored`
-        : `${count(restored, 'file')} restored`,
-  );
+  };
+  const ended = (task, { total, summary }) => {
+    changed();
+    if (task.state !== 'done') return;
+    task.leave();
+    if (!total) say(`Nothing to restore in ${name}`);
+    else say(items.length === 1 ? `${name} restored` : summary);
+  };
+  const summary = done => `${count(done, 'file')} restored`;
+  return runJob({ title: `Restore ${name}`, picture: 'history', work, summary, ended }).finished;
 }
 
 /** Finds when an item's last deletion began and ended, how many files it removed, and the most recently deleted files. */

@@ -12,7 +12,19 @@ const HOUR = 3600,
     [7 * 24 * HOUR, '7 days'],
   ];
 
-const SESSION = 'session';
+const SESSION = 'session',
+  SNIFFED_BYTES = 65_536;
+
+/** Returns the content type with a charset if the file is UTF-8 text that names none. Browsers would show it as Windows-1252. */
+async function findUtf8Type(s3, bucket, { key, version }) {
+  const { 'content-type': type } = await s3.head(bucket, key, version);
+  if (!/^text\/(plain|csv|markdown)$/i.test(type)) return undefined;
+  const headers = { range: `bytes=0-${SNIFFED_BYTES - 1}` };
+  const { text } = await s3.send('GET', { bucket, key, query: { versionId: version }, headers, asText: true });
+
+  // The range can end inside the last character.
+  return text.slice(0, -1).includes('\ufffd') ? undefined : `${type}; charset=utf-8`;
+}
 
 /** Without the long-term key, the default is the session's remaining time, which needs no prompt. */
 function lifetimeChoices({ hasLongTermKey, isFederated, secondsLeft }) {
@@ -25,6 +37,7 @@ function lifetimeChoices({ hasLongTermKey, isFederated, secondsLeft }) {
 export const share = attempt(async ({ s3, session, bucket }, item) => {
   // Renew an expiring session before its remaining time is offered.
   await session.keys();
+  const type = await findUtf8Type(s3, bucket, item).catch(() => undefined);
   const name = item.key.split('/').pop(),
     link = input({ readonly: true, class: 'code' }),
     until = h('p', { class: 'hint', 'aria-live': 'polite' });
@@ -42,6 +55,7 @@ export const share = attempt(async ({ s3, session, bucket }, item) => {
     try {
       const made = await s3.share(bucket, item.key, {
         version: item.version,
+        type,
         seconds: time.value === SESSION ? undefined : +time.value,
         name: how.value === 'save' ? name : undefined,
       });

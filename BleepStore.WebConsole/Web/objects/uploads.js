@@ -1,9 +1,11 @@
 // Uploads files directly to S3. Large files use multipart uploads, which resume when the same file is selected again.
 import { confirm } from '../lib/dialogs.js';
-import { explain, isAbort } from '../lib/errors.js';
+import { isAbort } from '../lib/errors.js';
 import { bytes, count, number } from '../lib/format.js';
 import { withRetries } from '../lib/http.js';
-import { run } from '../lib/tasks.js';
+import { haveSameBytes, openContent, unlessUnreadable } from './compare.js';
+import { plan } from './plan.js';
+import { inLanes, runJob } from './runner.js';
 
 const MB = 2 ** 20,
   PART = 8 * MB,
@@ -47,80 +49,115 @@ const open = {
 const active = new Set();
 const idOf = (s3, bucket, key) => `${s3.endpoint}/${bucket}/${key}`;
 
+const isTaken = e => e.status === 412 || e.code === 'PreconditionFailed';
+
 /**
- * Uploads a list of { key, file } entries.
- * @param replaces  if false, prompts before overwriting existing files
- * @param landed    called periodically as files complete, and once at the end
+ * Uploads a list of { key, file } entries. It asks before it replaces a file for good.
+ * @param options.checkVersioning  resolves to the bucket's versioning status
+ * @param options.mayReplace       the user has agreed to replace these files
+ * @param options.landed           called periodically as files complete, and once at the end
  */
-export function upload(s3, bucket, files, { replaces = false, landed = () => {} } = {}) {
+export function upload(s3, bucket, files, { checkVersioning, mayReplace, landed }) {
   const total = files.reduce((sum, f) => sum + f.file.size, 0),
     title = files.length === 1 ? files[0].file.name : count(files.length, 'file');
-  const task = run(title, 'upload', async task => {
-    let sent = 0,
-      done = 0,
-      next = 0,
+  const work = async ledger => {
+    const { task, signal } = ledger,
+      taken = [];
+    const { steps, refusals } = plan('upload', files, { versioning: await checkVersioning?.(), mayReplace });
+    for (const { key, reason } of refusals) ledger.fail(key, reason);
+    let sent = files.filter(({ key }) => ledger.done.has(key)).reduce((sum, f) => sum + f.file.size, 0),
       told = performance.now();
-    const taken = [],
-      failed = [];
     const tell = () => {
-      task.progress(total ? sent : done, total || files.length);
-      task.say(
-        `${files.length > 1 ? `${number(done)} of ${number(files.length)}, ` : ''}${bytes(sent)} of ${bytes(total)}`,
-      );
+      task.progress(total ? sent : ledger.total, total || files.length);
+      const share = files.length > 1 ? `${number(ledger.total)} of ${number(files.length)}, ` : '';
+      task.say(`${share}${bytes(sent)} of ${bytes(total)}`);
     };
-    const lane = async () => {
-      while (next < files.length) {
-        task.signal.throwIfAborted();
-        const { key, file, staged } = files[next++];
-        let before = 0;
-        const progress = n => {
-            sent += n - before;
-            before = n;
-            tell();
-          },
-          waits = () => task.waits('Waiting for the server. The upload will resume automatically.');
-        try {
-          await (file.size <= PART ? sendWhole : sendParts)(s3, bucket, key, file, {
-            replaces,
-            staged,
-            signal: task.signal,
-            progress,
-            waits,
-          });
-          progress(file.size);
-        } catch (e) {
-          if (isAbort(e)) throw e;
-          progress(0);
-          // A slow completion reports its error after the status 200.
-          if (e.status === 412 || e.code === 'PreconditionFailed') taken.push({ key, file, staged: e.staged });
-          else {
-            failed.push({ key, file });
-            task.faults.push([file.name, explain(e)]);
-          }
-        }
-        done++;
+    const send = async step => {
+      let before = 0;
+      const progress = n => {
+        sent += n - before;
+        before = n;
         tell();
-        if (performance.now() - told > 1500) {
-          told = performance.now();
-          landed();
-        }
+      };
+      const waits = () => task.waits('Waiting for the server. The upload will resume automatically.');
+      try {
+        signal.throwIfAborted();
+        await sendOnce(s3, bucket, step, ledger, { ...step, signal, progress, waits });
+        ledger.finish(step.key);
+        progress(step.file.size);
+      } catch (e) {
+        progress(0);
+        if (isTaken(e)) taken.push({ ...step, staged: e.staged });
+        else ledger.fail(step.key, e);
+      }
+      if (performance.now() - told > 1500) {
+        told = performance.now();
+        landed();
       }
     };
     tell();
-    try {
-      await Promise.all(Array.from({ length: LANES }, lane));
-    } finally {
-      landed();
-    }
-    if (failed.length) task.retry = () => upload(s3, bucket, failed, { replaces, landed });
-    if (taken.length) askToReplace(s3, bucket, taken, landed);
-    const arrived = files.length - failed.length - taken.length;
-    return taken.length
-      ? `${count(arrived, 'file')} uploaded, ${number(taken.length)} already existed`
-      : `${bytes(sent)} uploaded`;
+    await inLanes(
+      steps.filter(({ key }) => !ledger.done.has(key)),
+      send,
+    );
+    if (!taken.length) return `${bytes(sent)} uploaded`;
+    askToReplace(s3, bucket, taken, landed);
+    return `${ledger.summary}, ${number(taken.length)} already existed`;
+  };
+  return runJob({
+    title,
+    picture: 'upload',
+    work,
+    summary: done => `${count(done, 'file')} uploaded`,
+    ended: () => landed(),
   });
-  return task;
 }
+
+async function isStored(s3, bucket, { key, file }, signal) {
+  const headers = await s3.head(bucket, key, undefined, signal);
+  if (+headers['content-length'] !== file.size) return false;
+  return haveSameBytes(file.stream(), await openContent(s3, { bucket, key }, signal));
+}
+
+/** Stores a file. After a lost response, it first looks whether the file has arrived. */
+async function sendOnce(s3, bucket, step, ledger, options) {
+  const { key, file } = step,
+    { signal, waits } = options;
+  const hasArrived = async () => ledger.unknown.has(key) && isStored(s3, bucket, step, signal).catch(unlessUnreadable);
+  const commit = send =>
+    withRetries(
+      async () => {
+        if (await hasArrived()) return;
+        const isRepeat = ledger.unknown.has(key);
+        ledger.unknown.set(key, step);
+
+        // The earlier request may arrive only after that look.
+        await send().catch(async e => {
+          if (!isRepeat || !isTaken(e) || !(await hasArrived())) throw e;
+        });
+      },
+      { signal, tries: TRIES, waits },
+    );
+  try {
+    if (file.size <= PART) await inLane(() => commit(() => sendWhole(s3, bucket, key, file, options)));
+    else if (!(await hasArrived())) await sendParts(s3, bucket, key, file, { ...options, commit });
+  } catch (e) {
+    if (e.status >= 400 && e.status < 500) ledger.unknown.delete(key);
+    if (!isTaken(e) || !key.endsWith('/')) throw e;
+  }
+}
+
+/** The browser reports a file that has changed since it was chosen like a lost connection. */
+const explainUnreadable = file => async error => {
+  if (error.status !== 0) throw error;
+  await file
+    .slice(0, 1)
+    .arrayBuffer()
+    .catch(() => {
+      throw new Error('The file was changed or removed on this computer during the upload. Choose it again.');
+    });
+  throw error;
+};
 
 async function askToReplace(s3, bucket, taken, landed) {
   const [{ key }] = taken,
@@ -137,7 +174,7 @@ async function askToReplace(s3, bucket, taken, landed) {
           .join(', ')}${taken.length > 5 ? ' and others' : ''}. Their content will be lost.`,
   });
   if (yes) {
-    upload(s3, bucket, taken, { replaces: true, landed });
+    upload(s3, bucket, taken, { mayReplace: true, landed });
     return;
   }
   await Promise.all(taken.map(({ staged }) => discard(s3, staged)));
@@ -146,25 +183,16 @@ async function askToReplace(s3, bucket, taken, landed) {
 
 const conditionOf = replaces => (replaces ? {} : { 'if-none-match': '*' });
 
-const sendWhole = (s3, bucket, key, file, { replaces, signal, progress, waits }) =>
-  inLane(() =>
-    withRetries(
-      () =>
-        s3.put(bucket, key, file, {
-          type: file.type,
-          headers: conditionOf(replaces),
-          signal,
-          progress,
-        }),
-      { signal, tries: TRIES, waits },
-    ),
-  );
+const sendWhole = (s3, bucket, key, file, { replaces, signal, progress }) =>
+  s3
+    .put(bucket, key, file, { type: file.type, headers: conditionOf(replaces), signal, progress })
+    .catch(explainUnreadable(file));
 
 /** If the file appeared meanwhile, the error has the `staged` upload, which can be completed without sending its parts again. */
-async function complete(s3, staged, replaces) {
+async function complete(s3, staged, replaces, commit) {
   const { bucket, key, uploadId, tags } = staged;
   try {
-    await s3.completeUpload(bucket, key, uploadId, tags, conditionOf(replaces));
+    await commit(() => s3.completeUpload(bucket, key, uploadId, tags, conditionOf(replaces), { tries: 1 }));
   } catch (e) {
     throw Object.assign(e, { staged });
   }
@@ -173,9 +201,9 @@ async function complete(s3, staged, replaces) {
   });
 }
 
-async function sendParts(s3, bucket, key, file, { replaces, staged, signal, progress, waits }) {
+async function sendParts(s3, bucket, key, file, { replaces, staged, signal, progress, waits, commit }) {
   if (staged) {
-    await complete(s3, staged, replaces);
+    await complete(s3, staged, replaces, commit);
     return;
   }
   if (!replaces && (await exists(s3, bucket, key, signal)))
@@ -210,14 +238,17 @@ async function sendParts(s3, bucket, key, file, { replaces, staged, signal, prog
         await inLane(async () => {
           signal.throwIfAborted();
           tags[i] = await withRetries(
-            () => s3.putPart(bucket, key, uploadId, i + 1, part, { signal, progress: n => tell(i, n) }),
+            () =>
+              s3
+                .putPart(bucket, key, uploadId, i + 1, part, { signal, progress: n => tell(i, n) })
+                .catch(explainUnreadable(file)),
             { signal, tries: TRIES, waits },
           );
         });
         tell(i, part.size);
       }),
     );
-    await complete(s3, { bucket, key, uploadId, tags }, replaces);
+    await complete(s3, { bucket, key, uploadId, tags }, replaces, commit);
   } catch (e) {
     // Abort a canceled upload, but keep a failed one so that it can be resumed.
     if (isAbort(e)) await discard(s3, open.all()[id]);
@@ -278,7 +309,7 @@ export async function discard(s3, upload) {
   await s3.abortUpload(upload.bucket, upload.key, upload.uploadId).catch(() => {});
 }
 
-/** Returns the dropped files, including the contents of dropped folders. */
+/** Returns the dropped files, including the contents of dropped folders. An empty folder is a key that ends in a slash. */
 export async function droppedFiles(items, prefix) {
   const files = [],
     entries = [...items].filter(i => i.kind === 'file').map(i => i.webkitGetAsEntry?.() ?? i.getAsFile());
@@ -296,7 +327,8 @@ export async function droppedFiles(items, prefix) {
       });
       return;
     }
-    const reader = entry.createReader();
+    const reader = entry.createReader(),
+      before = files.length;
     for (
       let some;
       (some = await new Promise((ok, no) => {
@@ -304,6 +336,7 @@ export async function droppedFiles(items, prefix) {
       })).length;
     )
       for (const e of some) await walk(e, `${path}${entry.name}/`);
+    if (files.length === before) files.push({ key: `${path}${entry.name}/`, file: new File([], entry.name) });
   };
   for (const entry of entries) await walk(entry, prefix);
   return files;

@@ -4,9 +4,24 @@ import { button, fill, h, tool } from '../lib/dom.js';
 import { explain, isAbort } from '../lib/errors.js';
 import { bytes, date } from '../lib/format.js';
 import { attempt, say } from '../lib/notices.js';
+import { clock } from '../lib/sign.js';
 import { restoreVersion } from './copy.js';
+import { listHistory, readLocks } from './erase.js';
+import { plan } from './plan.js';
 
 const FIRST_SHOWN = 200;
+
+/** Asks if copying a version over its own key would destroy another one. `action` is 'restore' or 'rewrite'. */
+export async function acceptsOverwrite({ s3, bucket, may, checkVersioning }, action, source) {
+  const versioning = await checkVersioning();
+  const isAtRisk = !['Enabled', ''].includes(versioning) && may('ListObjectVersions');
+  const versions = isAtRisk ? await listHistory(s3, bucket, source.key) : [];
+  const { warnings } = plan(action, [source], { versioning, versions });
+  return (
+    !warnings.length ||
+    !!(await confirm({ title: 'Replace a version for good?', text: warnings.join(' '), action: 'Replace' }))
+  );
+}
 
 /** Returns a list that loads itself. It calls `view` with a version to show, and `reload` when the current version may have changed. */
 export function versionList(place, item, { signal, view, reload }) {
@@ -17,33 +32,38 @@ export function versionList(place, item, { signal, view, reload }) {
     return reload();
   };
   const restore = attempt(async ({ key, version, modified }) => {
+    if (!(await acceptsOverwrite(place, 'restore', { key, version }))) return;
     await restoreVersion(s3, { bucket, key, version });
     await changed();
     say(`Restored the version from ${date(modified)}`);
   });
   const remove = attempt(async version => {
-    const text = `The version from ${date(version.modified)} cannot be recovered afterward.`;
+    const [{ found: versions }] = await Promise.all([
+      listVersions(s3, bucket, item.key, 2, signal),
+      readLocks(place, [version], signal),
+    ]);
+    const { refusals, warnings } = plan('erase', [version], { versions, now: +clock.now() });
+    if (refusals.length) throw new Error(refusals[0].reason);
+    const text = warnings.join(' ');
     if (!(await confirm({ title: 'Permanently delete this version?', text, action: 'Delete' }))) return;
     const [error] = await s3.remove(bucket, [version]);
     if (error) throw Object.assign(new Error(error.message), error);
     await changed();
   });
-  const actionsOf = (v, index, all) => [
+  const actionsOf = (v, index) => [
     !v.isMarker && tool(`View the version from ${date(v.modified)}`, 'eye', () => view(v)),
     !v.isMarker &&
       !v.isLatest &&
       may('PutObject') &&
       tool(`Restore the version from ${date(v.modified)}`, 'history', () => restore(v)),
-    all.length > 1 &&
-      may('DeleteObjectVersion') &&
-      tool(`Permanently delete version ${index + 1}`, 'trash', () => remove(v)),
+    may('DeleteObjectVersion') && tool(`Permanently delete version ${index + 1}`, 'trash', () => remove(v)),
   ];
   const load = async wanted => {
     const { found, hasMore } = await listVersions(s3, bucket, item.key, wanted, signal);
     const loadMore = attempt(() => load(found.length));
     fill(
       box,
-      found.map((v, i) => h('li', {}, describe(v), h('div', { class: 'acts' }, actionsOf(v, i, found)))),
+      found.map((v, i) => h('li', {}, describe(v), h('div', { class: 'acts' }, actionsOf(v, i)))),
       hasMore && h('li', {}, button('Show older versions', loadMore)),
     );
   };

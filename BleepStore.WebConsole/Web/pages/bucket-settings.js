@@ -48,7 +48,7 @@ export const page = {
           place.may('GetBucketLogging') && accessLog(place),
           place.may('GetBucketNotificationConfiguration') && notifications(place),
         ),
-        group('Danger zone', place.may('DeleteBucket') && removal(place)),
+        group('Danger zone', place.may('DeleteBucket') && removal(place, changed)),
       ),
     ];
   },

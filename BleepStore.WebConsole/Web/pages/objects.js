@@ -84,25 +84,33 @@ async function loadView({ s3, session, params, signal, refresh }, { reload, open
 
   // Deleting and overwriting skip the confirmation only while versioning is on, and it may have been suspended since the page was loaded.
   const checkVersioning = async () =>
-    isVersioned &&
-    s3.versioning(bucket).then(
-      status => status === 'Enabled',
-      () => undefined,
-    );
-  const place = { s3, session, bucket, prefix, isVersioned, checkVersioning, hasLock, may, changed };
+    versioning === undefined ? undefined : s3.versioning(bucket).catch(() => undefined);
+  const place = {
+    s3,
+    session,
+    bucket,
+    prefix,
+    versioning,
+    isVersioned,
+    checkVersioning,
+    hasLock,
+    asOf,
+    may,
+    changed,
+    open,
+  };
   const view = {
     ...place,
     place,
     signal,
     refresh,
-    open,
-    versioning,
-    asOf,
     mayWrite: !asOf && may('PutObject'),
-    mayDelete: !asOf && may('DeleteObject'),
-    mayRead: may('GetObject'),
     showsDeleted: !asOf && deletedIn === bucket,
     filter: '',
+    get kind() {
+      if (asOf) return 'earlier';
+      return view.showsDeleted ? 'deleted' : 'current';
+    },
     linkTo: (path, version) => href(route, { bucket, prefix: path, version }),
     toggleDeleted() {
       view.showsDeleted = !view.showsDeleted;

@@ -1,12 +1,12 @@
 // The file browser's grid: its rows, how they are loaded, and what it shows when there are none.
-import { showMenu } from './menu.js';
-import { labelOf, nameOf, remove, rename, restore } from '../actions.js';
+import { COMMANDS, commandsFor, menuItemOf } from '../commands.js';
 import { listAsOf } from '../history.js';
 import { markDetails, marks } from '../marks.js';
+import { labelOf, nameOf } from '../plan.js';
 import { kindOf } from '../preview.js';
 import { searchLoader } from '../search.js';
 import { setVersions } from '../../buckets/protection.js';
-import { button, h, icon, tool } from '../../lib/dom.js';
+import { button, h, icon, menu, tool } from '../../lib/dom.js';
 import { bytes, date, visible } from '../../lib/format.js';
 import { Grid } from '../../lib/grid.js';
 import { attempt } from '../../lib/notices.js';
@@ -15,7 +15,8 @@ const FOCUS_DELAY = 400;
 
 /** Creates the grid, which starts to load. It calls `changed` when its rows or selection change. */
 export function createGrid(view, { changed, chooseFiles }) {
-  const { s3, bucket, prefix, place, signal, mayWrite, mayDelete } = view;
+  const { bucket, prefix, place, signal } = view;
+  const press = command => items => commandsFor(place, view.kind, items).includes(command) && command.run(place, items);
   const list = (from, options) => listPage(view, from, options);
   let find;
   const grid = new Grid(
@@ -23,10 +24,10 @@ export function createGrid(view, { changed, chooseFiles }) {
       label: `Files in ${prefix || bucket}`,
       look: 'objects',
       name: labelOf,
-      details: markDetails(s3, bucket, signal),
+      details: markDetails(view),
       row: item => rowOf(view, item),
       open: view.open,
-      actions: (items, anchor) => view.showsDeleted || showMenu(view, items, anchor),
+      actions: (items, anchor) => showMenu(view, items, anchor),
       columns: [
         { title: 'Name', look: 'name' },
         { label: 'Status', look: 'marks', isDetail: true },
@@ -34,10 +35,7 @@ export function createGrid(view, { changed, chooseFiles }) {
         { title: 'Modified', look: 'wide soft', sort: i => i.modified },
         { label: 'Actions', look: 'acts' },
       ],
-      keys: {
-        Delete: items => mayDelete && !view.showsDeleted && remove(s3, bucket, items, place),
-        F2: ([item]) => mayWrite && mayDelete && !view.showsDeleted && rename(s3, bucket, item, place),
-      },
+      keys: Object.fromEntries(COMMANDS.filter(command => command.key).map(command => [command.key, press(command)])),
       load: token => {
         if (!token)
           find = view.filter ? searchLoader(list, prefix, view.filter) : next => list(prefix, { token: next });
@@ -53,7 +51,16 @@ export function createGrid(view, { changed, chooseFiles }) {
   return grid;
 }
 
-// A reload keeps only the first page and replaces the rows, so it spares a long list, and the click that focuses the window.
+function showMenu({ place, kind }, items, anchor) {
+  const commands = commandsFor(place, kind, items);
+  if (commands.length)
+    menu(
+      anchor,
+      commands.map(command => menuItemOf(command, place, items)),
+    );
+}
+
+// A reload repeats every request and replaces the rows, so it spares a long list, and the click that focuses the window.
 function reloadOnFocus(grid, signal) {
   let timer;
   const reload = () => {
@@ -103,26 +110,28 @@ function nameCell(view, item) {
   if (subfolder) label.push(h('small', { class: 'soft' }, visible(subfolder)));
 
   if (item.isFolder) return h('a', { href: view.linkTo(item.key), tabindex: '-1' }, label);
-  if (item.isMarker) return h('div', {}, label, h('b', { class: 'badge bad' }, 'Deleted'));
+  if (item.isMarker) label.push(h('b', { class: 'badge bad' }, 'Deleted'));
   const onclick = e => {
     // Leave a click that opens a new tab or window to the browser.
     if (e.ctrlKey || e.metaKey || e.shiftKey) return;
     e.preventDefault();
     view.open(item);
   };
-  return h('a', { href: view.linkTo(item.key, item.version), tabindex: '-1', onclick }, label);
+  return h(
+    'a',
+    { href: view.linkTo(item.key, item.isMarker ? undefined : item.version), tabindex: '-1', onclick },
+    label,
+  );
 }
 
 function actionCell(view, item) {
-  const { s3, bucket, place, mayWrite, mayDelete } = view;
-  if (view.showsDeleted)
-    return mayWrite && mayDelete && button('Restore', () => restore(s3, bucket, [item], place), { tabindex: '-1' });
+  const restore = commandsFor(view.place, view.kind, [item]).find(command => command.label === 'Restore');
   const onclick = e => {
     e.stopPropagation();
     showMenu(view, [item], more);
   };
   const more = tool(`Actions for ${labelOf(item)}`, 'more', onclick, { 'aria-haspopup': 'menu', tabindex: '-1' });
-  return more;
+  return [restore && button(restore.label, () => restore.run(view.place, [item]), { tabindex: '-1' }), more];
 }
 
 function emptyMessage(view, chooseFiles) {

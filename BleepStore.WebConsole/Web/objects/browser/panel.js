@@ -1,6 +1,6 @@
 // Keeps the file panel and the address in step. Each panel has a history entry above its folder's, so closing a panel and Back are the same.
-import { nameOf } from '../actions.js';
 import { openFile } from '../file.js';
+import { nameOf } from '../plan.js';
 import { closeDialogs } from '../../lib/dialogs.js';
 
 const isFile = path => path !== '' && !path.endsWith('/');
@@ -66,9 +66,9 @@ export function createPanel({ bucket, prefix, place, signal, linkTo }, files) {
     async open(item) {
       // Going back takes a moment, and would undo this navigation.
       await leaving?.promise;
-      if (signal.aborted || item.isMarker) return;
+      if (signal.aborted) return;
       if (item.isFolder) location.hash = linkTo(item.key);
-      else go(shown ? 'replaceState' : 'pushState', item);
+      else go(shown ? 'replaceState' : 'pushState', item.isMarker ? { key: item.key } : item);
     },
 
     /** Follows a change of the address. Returns false if the address needs another list. */

@@ -1,7 +1,6 @@
 // The file browser's toolbar. It shows the folder's controls, or the actions for the selection if there is one.
-import { archivedOf, download } from './menu.js';
-import { askFolder, copyOrMove, remove, restore } from '../actions.js';
-import { restoreArchived } from '../archived.js';
+import { COMMANDS, commandsFor } from '../commands.js';
+import { askFolder } from '../picker.js';
 import { button, fill, h, icon, tool } from '../../lib/dom.js';
 import { count } from '../../lib/format.js';
 import { attempt } from '../../lib/notices.js';
@@ -32,7 +31,7 @@ export function createToolbar(view, grid, { chooseFolder }) {
       if (view.showsDeleted) deleted.click();
     },
     draw() {
-      const wanted = grid.selected.size ? selection.controls() : onFolder;
+      const wanted = grid.selected.size ? selection.controls : onFolder;
       if (wanted !== shown) fill(element, wanted);
       shown = wanted;
       selection.draw();
@@ -75,33 +74,25 @@ function createFolder({ s3, bucket, prefix, changed }) {
 }
 
 function selectionControls(view, grid) {
-  const { s3, bucket, prefix, place, asOf, may, mayRead, mayDelete } = view;
-  const action = (label, iconName, act) =>
-    button(
-      label,
-      attempt(async () => {
-        const items = await grid.selection();
-        if (items.length) act(items);
-      }),
-      { icon: iconName, title: label },
-    );
+  const { place } = view;
+  const start = attempt(async command => {
+    const items = await grid.selection();
+    if (items.length && commandsFor(place, view.kind, items).includes(command)) command.run(place, items);
+  });
+  const buttons = COMMANDS.filter(command => command.also?.includes('toolbar')).map(command => ({
+    command,
+    element: button(command.label, () => start(command), { icon: command.icon, title: command.label }),
+  }));
   const chosen = h('strong', { 'aria-live': 'polite' });
-  const unarchive = action('Restore from archive', 'history', items => restoreArchived(place, archivedOf(items)));
-  const clear = tool('Clear selection', 'close', () => grid.selectAll(false));
-  const onFiles = [
-    chosen,
-    unarchive,
-    mayRead && action('Download', 'download', items => download(view, items)),
-    mayRead && !asOf && action('Copy to…', 'copy', items => copyOrMove(s3, bucket, prefix, items, false, place)),
-    mayRead && mayDelete && action('Move to…', 'move', items => copyOrMove(s3, bucket, prefix, items, true, place)),
-    mayDelete && action('Delete', 'trash', items => remove(s3, bucket, items, place)),
-    clear,
-  ];
-  const onDeleted = [chosen, action('Restore', 'history', items => restore(s3, bucket, items, place)), clear];
   return {
-    controls: () => (view.showsDeleted ? onDeleted : onFiles),
+    controls: [
+      chosen,
+      buttons.map(({ element }) => element),
+      tool('Clear selection', 'close', () => grid.selectAll(false)),
+    ],
     draw() {
-      unarchive.hidden = !may('RestoreObject') || archivedOf([...grid.selected]).length === 0;
+      const offered = commandsFor(place, view.kind, [...grid.selected]);
+      for (const { command, element } of buttons) element.hidden = !offered.includes(command);
       chosen.textContent = `${count(grid.selected.size, 'item')}${grid.isSelecting ? ' and more' : ''} selected`;
     },
   };

@@ -8,7 +8,12 @@ export function createUploader({ s3, bucket, prefix, signal, asOf, checkVersioni
   const send = async chosen => {
     if (!chosen.length) return;
     beforeUpload();
-    upload(s3, bucket, chosen, { replaces: await checkVersioning(), landed: changed });
+    const landed = () => {
+      changed();
+      if (!interruptedBanners.hidden) showInterrupted();
+    };
+    await upload(s3, bucket, chosen, { checkVersioning, landed }).finished;
+    showInterrupted();
   };
   const onchange = e => {
     send(chosenFiles(e.target.files, prefix));
@@ -62,7 +67,6 @@ export function acceptDrops({ prefix, signal }, browser, uploader) {
     depth = 0;
     browser.classList.remove('drop');
     await uploader.send(await droppedFiles(e.dataTransfer.items, prefix));
-    uploader.showInterrupted();
   };
   on('drop', attempt(drop));
 }
