@@ -26,6 +26,7 @@ namespace BleepStore.WebConsole;
 /// </summary>
 internal sealed class ConsolePermissions(
     Authorizer authorizer,
+    AccessRules rules,
     S3Denials denials,
     ListableFolders folders,
     IMetadataStore metadata,
@@ -38,6 +39,17 @@ internal sealed class ConsolePermissions(
 
     /// <summary>The name under which DeleteObject with a version ID is reported, because that request needs its own permission.</summary>
     private const string DeleteObjectVersion = "DeleteObjectVersion";
+
+    // A caller who can list the bucket is authorized for any operation on a missing object, so as to learn that it is missing. These
+    // operations are checked against an imagined object too. Reading is not, because an ACL or a tag can allow it for some objects.
+    private static readonly string[] NeedObject =
+    [
+        nameof(GetObjectRetention),
+        nameof(GetObjectLegalHold),
+        nameof(PutObjectRetention),
+        nameof(PutObjectLegalHold),
+        nameof(PutObjectTagging),
+    ];
 
     private static readonly S3Query AnyVersion = new([
         new QueryParameter(ObjectVersions.Parameter, "null", HasValue: true),
@@ -70,7 +82,7 @@ internal sealed class ConsolePermissions(
                 .Where(definition => definition.Header is null && !definition.TakesForm)
         )
         {
-            if (await IsAllowedAsync(sampleRequest, definition, cancellationToken))
+            if (await IsAllowedAsync(sampleRequest, definition, record, cancellationToken))
             {
                 allowed.Add(definition.Name);
             }
@@ -82,7 +94,10 @@ internal sealed class ConsolePermissions(
             sampleRequest.Incoming.Key,
             AnyVersion
         );
-        if (record is not null && await IsAllowedAsync(versionRequest, DeleteObject.Definition, cancellationToken))
+        if (
+            record is not null
+            && await IsAllowedAsync(versionRequest, DeleteObject.Definition, record, cancellationToken)
+        )
         {
             allowed.Add(DeleteObjectVersion);
         }
@@ -97,6 +112,7 @@ internal sealed class ConsolePermissions(
             && await IsAllowedAsync(
                 ListableFolders.ListRequest(request, record!.Name, prefix!),
                 ListObjectVersions.Definition,
+                record,
                 cancellationToken
             )
         )
@@ -246,19 +262,20 @@ internal sealed class ConsolePermissions(
     private async ValueTask<bool> IsAllowedAsync(
         VerifiedRequest request,
         S3OperationDefinition definition,
+        BucketRecord? bucket,
         CancellationToken cancellationToken
     )
     {
         try
         {
-            // The sample request has no document for a condition to read.
-            var sample = definition.HasConditionsOnDocument
-                ? definition with
-                {
-                    HasConditionsOnDocument = false,
-                }
-                : definition;
-            return (await authorizer.AuthorizeAsync(request, sample, cancellationToken)).Refusal is null;
+            if (bucket is not null && NeedObject.Contains(definition.Name, StringComparer.Ordinal))
+            {
+                var requirement = definition.Requirements(request.Incoming)[0];
+                var check = new AuthorizationRequest(request, definition, requirement, bucket, Object: null);
+                return await rules.IsAllowedAsync(check.WithoutObject(), cancellationToken);
+            }
+
+            return (await authorizer.AuthorizeAsync(request, definition, cancellationToken)).Refusal is null;
         }
         catch (S3Exception)
         {

@@ -228,7 +228,7 @@ public sealed class SafeActionTests(ConsoleFixture fixture) : ConsoleTest(fixtur
         );
 
         await Dialog.GetByText("this version may be protected").WaitForAsync();
-        (await rights.TextAsync()).ShouldNotContain("PutObject");
+        (await rights.TextAsync()).ShouldNotContain("PutObjectRetention");
     }
 
     [Fact]

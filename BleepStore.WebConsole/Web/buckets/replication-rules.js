@@ -87,7 +87,7 @@ function written(rule) {
 const sentences = rule => [
   `Copies ${rule.existing ? 'all' : 'new'} files${rule.prefix && ` in ${rule.prefix}`}${rule.tags.map(([k, v]) => ` with the tag “${k}: ${v}”`).join('')}` +
     ` to ${rule.bucket} on ${rule.target || 'this server'}.`,
-  !rule.kms && 'Files that are encrypted with SSE-KMS are left out.',
+  !rule.kms && !child(rule.node, 'DeleteReplication') && 'Files that are encrypted with SSE-KMS are left out.',
   rule.deletes
     ? 'Permanent deletions are replicated.'
     : rule.markers
@@ -131,8 +131,8 @@ async function askRule({ admin }, rule, save) {
   const bucket = input({ value: old.bucket, required: true, autofocus: true }),
     prefix = input({ value: old.prefix, placeholder: 'All files' });
   const [existing, markers, isOn] = [old.existing, old.markers, old.isOn].map(checked => h('input', { checked }));
-  const key = input({ value: old.key, placeholder: 'Optional' }),
-    named = field('KMS key for the copies', key, 'A key that the other server has.'),
+  const key = input({ value: old.key }),
+    named = field('KMS key for the copies', key, 'If empty, each copy keeps its key ID.'),
     kept = describeKept(old);
   const kms = h('input', { checked: old.kms, onchange: () => named.toggleAttribute('hidden', !kms.checked) });
   named.hidden = !old.kms;
