@@ -334,7 +334,7 @@ public interface IMetadataStore : IAsyncDisposable
 
     /// <summary>
     /// Compares this server's time with the database's clock, or with the clocks of a majority of the cluster's nodes. Call it before
-    /// deleting anything because of its age. An engine without a clock of its own accepts this server's time as correct.
+    /// deleting anything because of its age. A single server compares its clock with a timer, and so detects only jumps.
     /// </summary>
     /// <exception cref="MetadataUnavailableException">
     /// No attempt to read the database's or cluster's time has succeeded since the store was opened.

@@ -4,7 +4,8 @@ namespace BleepStore.Metadata.Shared;
 
 /// <summary>
 /// Prevents a single wrong clock from causing data to be deleted early. This class compares the server's clock with a reference clock (the
-/// database's or the cluster's). If the two disagree, it uses whichever time keeps the data longer. The reference clock is read only
+/// database's, the cluster's, or a <see cref="SteadyClock"/>).
+/// If the two disagree, it uses whichever time keeps the data longer. The reference clock is read only
 /// occasionally. In between, its time is estimated from the last reading and a monotonic timer. A jump in the server's clock is therefore
 /// detected without a database request.
 /// </summary>
@@ -12,7 +13,7 @@ internal sealed class ClockGuard(IReferenceClock reference, TimeProvider time, T
 {
     // Clocks that differ by no more than this are considered to agree. The reference time may come from an HTTP Date header, which can be
     // two seconds behind.
-    private static readonly TimeSpan Tolerance = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan Tolerance = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan MaxAge = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan MaxAgeWhileSkewed = TimeSpan.FromSeconds(5);
 
@@ -21,6 +22,10 @@ internal sealed class ClockGuard(IReferenceClock reference, TimeProvider time, T
     private volatile Reading? _reading;
     private Task _refresh = Task.CompletedTask;
     private long? _refreshedAt;
+
+    /// <summary>Creates the guard of a server whose database has no clock.</summary>
+    public static ClockGuard ForSingleServer(TimeProvider time, Func<TimeSpan> uptime) =>
+        new(new SteadyClock(time, uptime), time, retryTimeout: TimeSpan.Zero);
 
     /// <inheritdoc cref="IMetadataStore.CheckTimeAsync"/>
     public async ValueTask<TimeBounds> CheckAsync(DateTimeOffset now, CancellationToken cancellationToken)
@@ -46,6 +51,11 @@ internal sealed class ClockGuard(IReferenceClock reference, TimeProvider time, T
         if (command is ConditionalWrite<TResult> conditional)
         {
             return conditional with { Write = await CorrectAsync(conditional.Write, cancellationToken) };
+        }
+
+        if (reference is SteadyClock && await IsSteadyAsync(command.Time, cancellationToken))
+        {
+            return command;
         }
 
         var corrected = command.Time;
@@ -85,6 +95,14 @@ internal sealed class ClockGuard(IReferenceClock reference, TimeProvider time, T
     private static bool ChecksRetention(object command) =>
         command is ExpireObjects or SetObjectRetention or ImportRows { Replaces: true }
         || (command is DeleteObjects delete && delete.Keys.Any(key => key.VersionId is not null));
+
+    // A command may carry an original time in the past, which needs no correction while the clock itself is right.
+    private async ValueTask<bool> IsSteadyAsync(DateTimeOffset commandTime, CancellationToken cancellationToken)
+    {
+        var now = time.GetUtcNow();
+        var bounds = await CheckAsync(now, cancellationToken);
+        return bounds.Earliest == bounds.Latest && commandTime <= now + Tolerance;
+    }
 
     private TimeBounds BoundsOf(DateTimeOffset now)
     {

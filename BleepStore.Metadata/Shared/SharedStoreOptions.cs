@@ -50,6 +50,6 @@ internal sealed record SharedStoreOptions
     /// <summary>Receives a message if this process has migrated the store from an earlier format.</summary>
     public Action<string>? OnMigrated { get; init; }
 
-    /// <summary>True to check this server's time against the row store's <see cref="IReferenceClock"/>.</summary>
+    /// <summary>True to check this server's time against the row store's <see cref="IReferenceClock"/>, or else a <see cref="SteadyClock"/>.</summary>
     public bool ChecksClock { get; init; }
 }

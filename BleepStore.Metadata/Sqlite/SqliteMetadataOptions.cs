@@ -1,3 +1,5 @@
+using BleepStore.Metadata.Shared;
+
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>File locations and limits for the <c>sqlite</c> metadata engine.</summary>
@@ -41,6 +43,9 @@ public sealed record SqliteMetadataOptions
 
     /// <summary>The clock for <see cref="BatchTime"/>, replaceable in tests.</summary>
     internal TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>Keeps a jump of the server's clock from ending a retention or expiration period. Null to trust the clock.</summary>
+    internal ClockGuard? Clock { get; init; }
 
     /// <summary>Receives the outcome of each commit, or null if nothing reads it.</summary>
     internal JobRunner? Jobs { get; init; }

@@ -6,6 +6,7 @@ using BleepStore.Metadata.Engines;
 using BleepStore.Metadata.Files;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Metadata.Sqlite;
 
@@ -22,6 +23,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
     private readonly HotObjects _objects = new();
     private readonly CommandQueue _queue;
     private readonly SqliteCommitter? _committer;
+    private readonly ClockGuard? _clock;
     private readonly bool _leavesEmptyWal;
     private long _sequenceWhenOpened;
     private readonly SqliteReaders<SqliteQueries> _readers;
@@ -44,6 +46,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
     )
     {
         _time = options.Time;
+        _clock = options.Clock;
         if (options.IsReadOnly && !Directory.Exists(options.Path))
         {
             throw MetadataFormatException.EmptyDatabase("sqlite");
@@ -144,13 +147,19 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
     public bool IsOutOfSpace => _reserve.IsMissing;
 
     /// <inheritdoc/>
-    public ValueTask<TResult> ExecuteAsync<TResult>(
+    public async ValueTask<TResult> ExecuteAsync<TResult>(
         MetadataCommand<TResult> command,
         CancellationToken cancellationToken
-    ) =>
-        cancellationToken.IsCancellationRequested
-            ? ValueTask.FromCanceled<TResult>(cancellationToken)
-            : new ValueTask<TResult>(_queue.EnqueueAsync(command, cancellationToken));
+    )
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        command = _clock is null ? command : await _clock.CorrectAsync(command, cancellationToken);
+        return await _queue.EnqueueAsync(command, cancellationToken);
+    }
+
+    /// <inheritdoc/>
+    public ValueTask<TimeBounds> CheckTimeAsync(DateTimeOffset now, CancellationToken cancellationToken) =>
+        _clock?.CheckAsync(now, cancellationToken) ?? ValueTask.FromResult(new TimeBounds(now, now));
 
     /// <inheritdoc/>
     public ValueTask<BucketRecord?> FindBucketAsync(string bucket, CancellationToken cancellationToken) =>

@@ -73,9 +73,7 @@ internal static class MetadataStoreFactory
                     OpenTimeout = options.Etcd.Cluster is null ? null : QuorumTimeout,
                     OnWaiting = message => (log ?? WriteToStandardError)(LogLevel.Warning, message),
                     OnMigrated = message => (log ?? WriteToStandardError)(LogLevel.Information, message),
-
-                    // Skip the clock check if a test supplies its own clock, so that the database's clock does not override the test's.
-                    ChecksClock = environment.Time == TimeProvider.System,
+                    ChecksClock = ChecksClock(environment),
                 },
                 environment.CrashPoints.Hit,
                 environment.Leave,
@@ -90,6 +88,9 @@ internal static class MetadataStoreFactory
         bool isReadOnly,
         CancellationToken cancellationToken
     ) => ConnectAsync(options, environment, node: null, isReadOnly, warn: null, cancellationToken);
+
+    // If a test supplies its own clock, no reference clock may override it.
+    private static bool ChecksClock(HostEnvironmentValues environment) => environment.Time == TimeProvider.System;
 
     private static void WriteToStandardError(LogLevel level, string message) =>
         Console.Error.WriteLine($"bleepstore: {LogText.EscapeControls(message)}");
@@ -183,6 +184,7 @@ internal static class MetadataStoreFactory
                 LeavesEmptyWal = true,
                 OnWarning = message => log(LogLevel.Warning, message),
                 Jobs = environment.Jobs,
+                Clock = ChecksClock(environment) ? ClockGuard.ForSingleServer(environment.Time, Uptime.Read) : null,
             },
             environment.CrashPoints.Hit,
             ProcessFatalErrors.Instance.End
