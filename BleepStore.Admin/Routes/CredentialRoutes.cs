@@ -123,6 +123,7 @@ internal sealed class CredentialRoutes(
     {
         if (await FindAsync(request, cancellationToken) is not { } credential)
         {
+            await credentials.AwaitDeletionAsync(request.Argument, cancellationToken);
             return Missing;
         }
 
@@ -136,6 +137,7 @@ internal sealed class CredentialRoutes(
         var status = await request.ReadJsonAsync<NewStatus>(cancellationToken);
         if (await FindAsync(request, cancellationToken) is not { } credential)
         {
+            await credentials.AwaitDeletionAsync(request.Argument, cancellationToken);
             return Missing;
         }
 

@@ -5,8 +5,8 @@ using BleepStore.Metadata;
 namespace BleepStore.Api.Hosting;
 
 /// <summary>
-/// Selects whether a read may use this node's possibly stale metadata replica, based on the <c>x-bleepstore-consistency</c> header or the
-/// cluster default.
+/// Selects whether a read may use this node's possibly stale metadata replica. The <c>x-bleepstore-consistency</c> header can only make a read
+/// stricter than the cluster's setting, because the replica also holds the credentials.
 /// </summary>
 internal sealed class ReadConsistencySelector(BleepStoreOptions options)
 {
@@ -19,9 +19,10 @@ internal sealed class ReadConsistencySelector(BleepStoreOptions options)
             && (HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method))
         )
         {
-            ReadConsistency.IsLocal = context.Request.Headers[Header] is [{ Length: > 0 } requested]
-                ? requested.Equals("local", StringComparison.OrdinalIgnoreCase)
-                : cluster.ReadsLocally || IsClusterStatus(context);
+            var asksForLatest =
+                context.Request.Headers[Header] is [{ Length: > 0 } requested]
+                && !requested.Equals("local", StringComparison.OrdinalIgnoreCase);
+            ReadConsistency.IsLocal = !asksForLatest && (cluster.ReadsLocally || IsClusterStatus(context));
         }
     }
 

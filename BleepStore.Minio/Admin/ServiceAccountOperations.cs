@@ -210,6 +210,11 @@ internal sealed class ServiceAccountOperations(
 
     private async Task<JsonNode?> DeleteAsync(AdminCall call, CancellationToken cancellationToken)
     {
+        if (await credentials.FindAsync(call.Get("accessKey"), cancellationToken) is null)
+        {
+            await credentials.AwaitDeletionAsync(call.Get("accessKey"), cancellationToken);
+        }
+
         var key = await accounts.GetAsync(call, Capability.DeleteKey, cancellationToken);
         if (
             KeyStatus.IsLocked(

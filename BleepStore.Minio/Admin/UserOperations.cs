@@ -154,10 +154,10 @@ internal sealed class UserOperations(IdentityEditor identities, MinioKeys keys, 
             }
 
             var updated = keys.WithSecret(key, secret).WithStatus(active: true, authority);
-            status =
-                updated == key
-                    ? IdentityStatus.Done
-                    : await keys.ReplaceAsync(key, updated with { IsImported = false }, cancellationToken);
+
+            // An unchanged key is written too: the call may repeat a change of the secret that other servers have not seen yet.
+            var replacement = updated == key ? key : updated with { IsImported = false };
+            status = await keys.ReplaceAsync(key, replacement, cancellationToken);
         }
 
         AdminErrors.Check(status, IdentityKind.User, user.Name);

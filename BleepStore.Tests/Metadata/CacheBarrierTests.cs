@@ -45,6 +45,25 @@ public sealed class CacheBarrierTests : StoreTest<ObservedEngine>
     }
 
     [Fact]
+    public async Task A_repeated_revocation_waits_although_it_changes_nothing()
+    {
+        await using var first = await StartServerAsync();
+        await using var second = await StartServerAsync();
+        var key = new CredentialRecord
+        {
+            AccessKey = "AK",
+            WrappedSecret = new byte[] { 1 },
+            AccountId = "a",
+            PrincipalId = "a",
+            DisplayName = "a",
+        };
+        await first.ExecuteAsync(new PutCredential { Time = Now(), Credential = key }, Cancellation);
+        await ShouldWaitAsync(first, new DeleteCredential { Time = Now(), AccessKey = "AK" });
+
+        await ShouldWaitAsync(second, new AwaitCredentialCaches { Time = Now(), AccessKey = "AK" });
+    }
+
+    [Fact]
     public async Task A_deleted_bucket_does_not_exist_again_while_another_server_has_it_cached()
     {
         var id = await CreateBucketAsync("again");

@@ -127,6 +127,16 @@ internal sealed class CredentialStore(
         return null;
     }
 
+    /// <summary>
+    /// Waits until no server accepts a key that has just been deleted. Call it before telling a client that the key to revoke does not exist,
+    /// because the call may repeat one whose response was lost.
+    /// </summary>
+    public async ValueTask AwaitDeletionAsync(string accessKey, CancellationToken cancellationToken) =>
+        await metadata.ExecuteAsync(
+            new AwaitCredentialCaches { Time = time.GetUtcNow(), AccessKey = accessKey },
+            cancellationToken
+        );
+
     /// <summary>Enables or disables an access key immediately. Returns a conflict message, or null on success.</summary>
     public async ValueTask<string?> SetActiveAsync(
         CredentialRecord credential,
@@ -167,7 +177,9 @@ internal sealed class CredentialStore(
                 Before = key,
                 After = key.WithStatus(active, authority),
             };
-            if (command.After == key || await metadata.ExecuteAsync(command, cancellationToken) == IdentityStatus.Done)
+            
+            // The command runs even if it changes nothing: the call may repeat a revocation that other servers have not seen yet.
+            if (await metadata.ExecuteAsync(command, cancellationToken) == IdentityStatus.Done)
             {
                 return null;
             }

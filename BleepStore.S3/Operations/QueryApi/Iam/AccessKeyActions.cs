@@ -232,13 +232,17 @@ internal sealed class AccessKeyActions(
     {
         var (kind, name) = OwnerOf(request);
         var accessKey = GetKeyId(request);
-        var owner = await metadata.FindIdentityAsync(request.AccountId, kind, name, cancellationToken)
-            ?? throw new QueryException(IamConventions.NotFound(IdentityKind.User, name));
-        return
-            owner.AccessKeys.Contains(accessKey)
-            && await metadata.FindCredentialAsync(accessKey, cancellationToken) is { } credential
-            ? credential
-            : throw new QueryException(NoSuchKey(accessKey));
+        var owner = await metadata.FindIdentityAsync(request.AccountId, kind, name, cancellationToken);
+        var credential = await metadata.FindCredentialAsync(accessKey, cancellationToken);
+        if (credential is not null && owner?.AccessKeys.Contains(accessKey) == true)
+        {
+            return credential;
+        }
+
+        await credentials.AwaitDeletionAsync(accessKey, cancellationToken);
+        throw new QueryException(
+            owner is null ? IamConventions.NotFound(IdentityKind.User, name) : NoSuchKey(accessKey)
+        );
     }
 
     // UserName defaults to the caller, which may be the account root.

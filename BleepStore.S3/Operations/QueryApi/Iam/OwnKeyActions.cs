@@ -64,6 +64,7 @@ internal sealed class OwnKeyActions(SelfServiceKeys rules, CredentialStore crede
         var accessKey = AccessKeyActions.GetKeyId(request);
         if ((await ListKeysAsync(request, cancellationToken)).Find(key => key.AccessKey == accessKey) is not { } own)
         {
+            await credentials.AwaitDeletionAsync(accessKey, cancellationToken);
             return AccessKeyActions.NoSuchKey(accessKey);
         }
 
