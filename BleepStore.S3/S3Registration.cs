@@ -141,7 +141,7 @@ internal static class S3Registration
         services.AddSingleton<AclUsage>();
         services.AddSingleton<DestinationAccess>();
         services.AddSingleton<IneffectiveSettings>();
-        services.AddSingleton<ReplicationWarnings>();
+        services.AddSingleton<IneffectiveReplication>();
         AddContent(services, settings);
         QueryRegistration.Add(services, settings);
         return services;

@@ -153,15 +153,9 @@ internal sealed partial class InvalidPolicyWarnings(
         var flawed = new List<StoredPolicy>();
         await foreach (var (policy, text) in new StoredPolicies(metadata).EnumerateAsync(cancellationToken))
         {
-            // Most policies have no condition, and need not be compiled. A JSON name can also be written with escapes.
-            var hasCondition =
-                text.Contains("Condition", StringComparison.Ordinal) || text.Contains("\\u", StringComparison.Ordinal);
-            if (hasCondition || policy.Kind == PolicyKind.Trust)
-            {
-                var document = PolicyCache.Compile(text, policy.Kind);
-                Record(invalid, policy, FindInvalidValue(policy, document), Log.InvalidValue);
-                Record(flawed, policy, FindFlaw(policy, document), Log.FlawedStatement);
-            }
+            var document = PolicyCache.Compile(text, policy.Kind);
+            Record(invalid, policy, FindInvalidValue(policy, document), Log.InvalidValue);
+            Record(flawed, policy, FindFlaw(policy, document), Log.FlawedStatement);
         }
 
         return new Scan(invalid, flawed, time.GetTimestamp());

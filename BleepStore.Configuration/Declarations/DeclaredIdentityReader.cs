@@ -105,7 +105,13 @@ internal sealed class DeclaredIdentityReader(SettingReader settings, string entr
                 : (text, settings.ReadFile(text));
             settings.Policies.Add(key, file);
             var document = (file?.Text ?? text).Trim();
-            if (StatementFlaw.FindFirst(PolicyDocument.Parse(Declaration.Expand(document), kind)) is { } flaw)
+            var policy = PolicyDocument.Parse(Declaration.Expand(document), kind);
+            if (OpenTrust.Find(policy).FirstOrDefault() is { } open)
+            {
+                throw new PolicyException($"The policy's {open.Description}.");
+            }
+
+            if (StatementFlaw.FindFirst(policy) is { } flaw)
             {
                 settings.Warn(key, $"needs a correction: {flaw.Description}.");
             }

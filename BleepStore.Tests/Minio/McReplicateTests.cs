@@ -84,7 +84,7 @@ public sealed class McReplicateTests
             Token
         );
         await mc.RunAsync(
-            $"replicate add s/data/logs --id logs --priority 2 --tags a=b --remote-bucket {Url(remote.SecretKey)}-2"
+            $"replicate add s/data/logs --id logs --priority 2 --tags a=b --replicate delete,existing-objects --remote-bucket {Url(remote.SecretKey)}-2"
         );
         JsonNode.Parse(await mc.RunAsync("replicate export s/data"))!["Rules"]!.AsArray().Count.ShouldBe(2);
         await mc.RunAsync("replicate rm s/data --id all");

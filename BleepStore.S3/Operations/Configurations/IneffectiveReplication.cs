@@ -4,52 +4,65 @@ using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Rules.Configurations;
 using BleepStore.S3.Rules.Replication;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.S3.Wire.Xml;
 
 namespace BleepStore.S3.Operations.Configurations;
 
-/// <summary>Warns of the elements of a bucket's new replication rules that have no effect.</summary>
-internal sealed class ReplicationWarnings(IMetadataStore metadata, IneffectiveSettings ineffective)
+/// <summary>
+/// Finds the elements of new replication rules that would have no effect. Clients send all rules again to change one, so an element that is
+/// already stored passes.
+/// </summary>
+internal sealed class IneffectiveReplication(IMetadataStore metadata, IneffectiveSettings ineffective)
 {
-    public async ValueTask ReportAsync(BucketRecord bucket, ReplicationPlan plan, CancellationToken cancellationToken)
+    /// <summary>Returns why the rules are rejected, or null.</summary>
+    public async ValueTask<string?> FindProblemAsync(
+        BucketRecord bucket,
+        ReplicationPlan plan,
+        CancellationToken cancellationToken
+    )
     {
-        var rules = plan.Destinations.SelectMany(destination => destination.Rules);
-        if (rules.FirstOrDefault(rule => rule is { ReplicatesMarkers: true, Tags.IsEmpty: false }) is { } tagged)
+        var stored = ReplicationPlan.Of(bucket);
+        if (ListTaggedMarkerRules(plan).Except(ListTaggedMarkerRules(stored)).FirstOrDefault() is { } id)
         {
-            ineffective.Warn(
-                $"DeleteMarkerReplication in rule {tagged.Id} of bucket {bucket.Name}",
-                "A delete marker has no tags, so it cannot match the rule's filter."
-            );
+            return $"Rule {LogText.Escape(id)} filters by tags, which no delete marker has. Disable its DeleteMarkerReplication. "
+                + "With mc, leave delete-marker out of --replicate.";
         }
 
-        var destinations = XmlNode
-            .Parse(Encoding.UTF8.GetBytes(plan.Document), ReplicationConfiguration.Root)
-            .All("Rule")
-            .Select(rule => rule.Required("Destination"))
-            .Select(node => (Arn: node.RequiredText("Bucket"), Account: node.ChildText("Account") ?? ""))
-            .Where(destination => destination.Account.Length > 0)
-            .DistinctBy(destination => destination.Arn, StringComparer.Ordinal)
-            .ToList();
-        foreach (var (arn, account) in destinations)
+        foreach (var (arn, account) in ListAccounts(plan).Except(ListAccounts(stored)))
         {
-            if (!await IsKnownOwnerAsync(account, arn, cancellationToken))
+            if (ReplicaArn.Parse(arn) is not { Target: null } local)
             {
                 ineffective.Warn(
                     $"the Account {account} for the destination {arn} of bucket {bucket.Name}",
-                    "Replicas go to that bucket whichever account owns it, and AccessControlTranslation does not change their owner."
+                    "The owner of a bucket on another server is not checked."
                 );
+                continue;
+            }
+
+            var destination = await metadata.FindBucketAsync(local.Bucket, cancellationToken);
+            if (destination is not null && !AccountNumber.Identifies(account, destination.OwnerId))
+            {
+                return $"The Account {LogText.Escape(account)} does not own the destination bucket {local.Bucket}. Correct or remove it.";
             }
         }
+
+        return null;
     }
 
-    private async ValueTask<bool> IsKnownOwnerAsync(string account, string arn, CancellationToken cancellationToken)
-    {
-        if (ReplicaArn.Parse(arn) is not { Target: null } local)
-        {
-            return false;
-        }
+    private static IEnumerable<string> ListTaggedMarkerRules(ReplicationPlan? plan) =>
+        (plan?.Destinations ?? [])
+            .SelectMany(destination => destination.Rules)
+            .Where(rule => rule is { ReplicatesMarkers: true, Tags.IsEmpty: false })
+            .Select(rule => rule.Id);
 
-        var destination = await metadata.FindBucketAsync(local.Bucket, cancellationToken);
-        return destination is not null && AccountNumber.Identifies(account, destination.OwnerId);
-    }
+    private static IEnumerable<(string Arn, string Account)> ListAccounts(ReplicationPlan? plan) =>
+        plan is null
+            ? []
+            : XmlNode
+                .Parse(Encoding.UTF8.GetBytes(plan.Document), ReplicationConfiguration.Root)
+                .All("Rule")
+                .Select(rule => rule.Required("Destination"))
+                .Select(node => (Arn: node.RequiredText("Bucket"), Account: node.ChildText("Account") ?? ""))
+                .Where(destination => destination.Account.Length > 0);
 }

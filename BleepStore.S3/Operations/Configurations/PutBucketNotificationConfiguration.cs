@@ -44,6 +44,11 @@ internal sealed class PutBucketNotificationConfiguration(
         var notification = (parser ?? NotificationConfiguration.Document).Parse(
             await BucketConfigurations.ReadBodyAsync(request, requireChecksum: false, cancellationToken)
         );
+        if (FindIneffective(notification, request) is { } ineffective)
+        {
+            return S3Errors.InvalidArgument.WithMessage(ineffective);
+        }
+
         if (FindUnknownDestinations(notification, request).ToList() is { Count: > 0 } unknown)
         {
             return CreateValidationError(unknown);
@@ -68,6 +73,21 @@ internal sealed class PutBucketNotificationConfiguration(
 
         events.OnCommitted(test);
         return S3Response.Ok();
+    }
+
+    private static string? FindIneffective(NotificationConfiguration notification, S3Request request)
+    {
+        if (notification.EventBridge && NotificationConfiguration.Document.Find(request.Bucket)?.EventBridge != true)
+        {
+            return "This server does not send events to EventBridge. Remove EventBridgeConfiguration, and add a rule for an event target.";
+        }
+
+        var silent = notification.Targets.FirstOrDefault(rule =>
+            NotificationEvents.IsSilent(rule) && !IsStored(rule, request)
+        );
+        return silent is null
+            ? null
+            : $"This server never raises {string.Join(" or ", silent.Events)}, so the rule would have no effect. Choose other events.";
     }
 
     // Clients add or remove one rule by sending all the others again, so a stored rule whose target has gone must not block the change.

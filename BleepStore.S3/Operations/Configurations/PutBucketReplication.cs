@@ -19,7 +19,7 @@ internal sealed class PutBucketReplication(
     RuleAuthors authors,
     RemoteBucketOwners owners,
     DestinationAccess destinations,
-    ReplicationWarnings warnings,
+    IneffectiveReplication ineffective,
     CloneGuard clones,
     ReplicationChanges changes,
     TimeProvider time,
@@ -108,7 +108,6 @@ internal sealed class PutBucketReplication(
             return error;
         }
 
-        await warnings.ReportAsync(request.Bucket, plan, cancellationToken);
         return S3Response.Ok();
     }
 
@@ -185,6 +184,11 @@ internal sealed class PutBucketReplication(
             {
                 return denial;
             }
+        }
+
+        if (await ineffective.FindProblemAsync(bucket, plan, cancellationToken) is { } useless)
+        {
+            return S3Errors.InvalidRequest.WithMessage(useless);
         }
 
         // One check for each destination bounds the requests to remote servers. Every delivery is authorized again.

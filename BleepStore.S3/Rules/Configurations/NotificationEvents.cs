@@ -38,6 +38,19 @@ internal static class NotificationEvents
         StringComparer.Ordinal
     );
 
+    private static readonly string[] NeverRaised =
+    [
+        "s3:ReducedRedundancyLostObject",
+        "s3:Replication:OperationMissedThreshold",
+        "s3:Replication:OperationReplicatedAfterThreshold",
+        "s3:Replication:OperationNotTracked",
+        "s3:IntelligentTiering",
+    ];
+
+    /// <summary>Returns true if this server raises none of a rule's events.</summary>
+    public static bool IsSilent(NotificationTarget rule) =>
+        rule.TranslatedRule is { } translated ? translated.Names.IsEmpty : rule.Events.All(NeverRaised.Contains);
+
     /// <summary>Checks whether an event type or wildcard is valid in a configuration.</summary>
     public static bool IsSupported(string name) => Supported.Contains(name);
 }

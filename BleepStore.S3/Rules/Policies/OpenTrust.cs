@@ -38,8 +38,15 @@ internal static class OpenTrust
             entry.Index,
             entry.Item,
             issuer.Host,
-            $"lets any repository assume the role, because it does not restrict {issuer.Host}:sub or another claim besides the audience"
+            $"trusts every repository, so it admits nobody: restrict {issuer.Host}:sub or another claim besides the audience"
         );
+
+    /// <summary>Returns a trust policy without the statements that <see cref="Find"/> lists.</summary>
+    public static PolicyDocument Without(PolicyDocument policy)
+    {
+        var open = Find(policy).Select(flaw => flaw.Index).ToHashSet();
+        return policy with { Statements = [.. policy.Statements.Where((_, index) => !open.Contains(index))] };
+    }
 
     private static bool Trusts(PolicyStatement statement, string host)
     {

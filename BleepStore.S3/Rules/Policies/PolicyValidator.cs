@@ -100,6 +100,11 @@ internal sealed class PolicyValidator(PolicyKind kind)
     /// <summary>Validates resource syntax. <see cref="BucketPolicyRules"/> checks that the resource belongs to the bucket.</summary>
     public void CheckResource(string text)
     {
+        if (!IsStored && !_isBucket && IncompleteArns.IsIncomplete(text))
+        {
+            throw new PolicyException($"Resource {text} {IncompleteArns.Problem}.");
+        }
+
         if (text == "*" || text.StartsWith("arn:", StringComparison.Ordinal))
         {
             return;

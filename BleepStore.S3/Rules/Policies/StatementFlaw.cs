@@ -15,6 +15,7 @@ internal sealed record StatementFlaw(int Index, PolicyStatement Statement, strin
     /// <param name="isTranslated">True for the translation of a MinIO policy, which can split a statement by resource type.</param>
     public static StatementFlaw? FindFirst(PolicyDocument policy, bool isTranslated = false) =>
         OpenTrust.Find(policy).FirstOrDefault()
+        ?? IncompleteArns.Find(policy).FirstOrDefault()
         ?? UnmatchableStatements
             .Find(policy)
             .FirstOrDefault(flaw => !isTranslated || !flaw.IsPartOfUsefulStatement(policy));

@@ -15,7 +15,7 @@ using static BleepStore.Tests.S3.Authorization.Denials.DenialSite;
 
 namespace BleepStore.Tests.Admin.Accounts;
 
-/// <summary>The APIs reject a new statement that cannot work. Stored and declared ones load, keep their effect and are reported.</summary>
+/// <summary>The APIs reject a new statement that cannot work. Stored ones load and are reported.</summary>
 public sealed class FlawedPolicyTests
 {
     private const string AdminToken = "an-admin-token-of-this-test";
@@ -132,9 +132,6 @@ public sealed class FlawedPolicyTests
               policies:
                 - name: files
                   document: {{ForUser}}
-              roles:
-                - name: ci
-                  trust_policy: {{Policy(GitHub)}}
             """
         );
 
@@ -144,7 +141,19 @@ public sealed class FlawedPolicyTests
 
         warnings
             .Count(warning => warning.Contains("needs a correction", StringComparison.Ordinal))
-            .ShouldBe(3, string.Join('\n', warnings));
+            .ShouldBe(2, string.Join('\n', warnings));
+    }
+
+    [Fact]
+    public void A_declared_role_that_trusts_every_repository_is_rejected()
+    {
+        using var file = new TemporaryFile($"auth:\n  roles:\n    - name: ci\n      trust_policy: {Policy(GitHub)}");
+
+        var error = Should.Throw<ConfigurationException>(() =>
+            ConfigurationLoader.Load(file.Path, new Dictionary<string, string>(), new Dictionary<string, SourcedValue>())
+        );
+
+        error.Message.ShouldContain("trusts every repository");
     }
 
     [Theory]

@@ -427,10 +427,10 @@ internal sealed class PromiseRun(PromiseSource source, PromiseDestination destin
         return StoreRulesAsync();
     }
 
-    // Only a rule with MinIO's element may combine delete markers with a tag filter.
+    // A rule cannot combine delete markers with a tag filter.
     private Task FilterByTagAsync(string key)
     {
-        _rules = _rules with { NeedsTag = true, Markers = _rules.Markers && _rules.Deletes is not null };
+        _rules = _rules with { NeedsTag = true, Markers = false };
         return StoreRulesAsync();
     }
 

@@ -194,13 +194,12 @@ public sealed class DestinationAccessTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_wrong_destination_account_is_stored_with_a_warning()
+    public async Task A_wrong_destination_account_is_rejected()
     {
-        await _site.PutRulesAsync(
-            Rule("other").Replace("</Bucket>", "</Bucket><Account>111122223333</Account>", StringComparison.Ordinal)
-        );
+        var rule = Rule("other")
+            .Replace("</Bucket>", "</Bucket><Account>111122223333</Account>", StringComparison.Ordinal);
 
-        await _site.Server.Log.WaitForAsync("Accepted the Account 111122223333 for the destination arn:aws:s3:::other");
+        (await _site.Root.S3Async("PUT", $"/{Bucket}?replication", Document(rule))).ShouldBe((400, "InvalidRequest"));
     }
 
     private static Task<(int Status, string? Code)> LogAsync(QueryClient caller, string prefix, string more = "") =>

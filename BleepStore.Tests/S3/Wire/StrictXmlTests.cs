@@ -74,7 +74,7 @@ public sealed class StrictXmlTests(MinioModeFixture fixture) : IClassFixture<Min
         "PUT",
         "?notification",
         "<NotificationConfiguration><QueueConfiguration><Id>a</Id><Queue>arn:aws:sqs:us-east-1:000000000000:scan</Queue><Event>s3:ObjectCreated:*</Event>"
-            + "<Filter><S3Key><FilterRule><Name>prefix</Name><Value>a</Value></FilterRule></S3Key></Filter></QueueConfiguration><EventBridgeConfiguration/></NotificationConfiguration>"
+            + "<Filter><S3Key><FilterRule><Name>prefix</Name><Value>a</Value></FilterRule></S3Key></Filter></QueueConfiguration></NotificationConfiguration>"
     )]
     [InlineData(
         "PUT",

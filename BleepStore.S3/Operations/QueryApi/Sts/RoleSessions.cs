@@ -106,9 +106,17 @@ internal sealed class RoleSessions(IMetadataStore metadata, SessionIssuer issuer
     /// <summary>The operator's cause for a request that the role's trust policy did not allow.</summary>
     public static string DescribeDistrust(IdentityRecord role, PolicyRequest request)
     {
-        if (FindTrustPolicy(role) is not { } trust)
+        if (ParseTrustPolicy(role) is not { } trust)
         {
             return $"The trust policy of role {role.Name} is invalid.";
+        }
+
+        if (
+            OpenTrust.Find(trust).FirstOrDefault(flaw => flaw.Statement.Match(request) != PrincipalMatch.None) is
+            { } open
+        )
+        {
+            return $"In the trust policy of role {role.Name}, {open.Description}.";
         }
 
         PolicyDocument[] named = [trust with { Name = $"the trust policy of role {role.Name}" }];
@@ -117,8 +125,11 @@ internal sealed class RoleSessions(IMetadataStore metadata, SessionIssuer issuer
             ?? $"The trust policy of role {role.Name} does not allow {request.Action}.{finder.DescribeNearMisses(named)}";
     }
 
-    /// <summary>Parses a role's trust policy. Returns null if the policy is invalid, in which case the role cannot be assumed.</summary>
-    public static PolicyDocument? FindTrustPolicy(IdentityRecord role)
+    /// <summary>Returns the effective trust policy of a role, or null if the policy is invalid, in which case the role cannot be assumed.</summary>
+    public static PolicyDocument? FindTrustPolicy(IdentityRecord role) =>
+        ParseTrustPolicy(role) is { } trust ? OpenTrust.Without(trust) : null;
+
+    private static PolicyDocument? ParseTrustPolicy(IdentityRecord role)
     {
         try
         {

@@ -233,8 +233,7 @@ resource "aws_s3_bucket_logging" "configured" {
 }
 
 resource "aws_s3_bucket_notification" "configured" {
-  bucket      = aws_s3_bucket.configured.id
-  eventbridge = var.updated
+  bucket = aws_s3_bucket.configured.id
   queue {
     queue_arn     = "arn:aws:sqs:us-east-1:000000000000:hook"
     events        = var.updated ? ["s3:ObjectCreated:Put", "s3:ObjectCreated:Copy"] : ["s3:ObjectCreated:*"]
