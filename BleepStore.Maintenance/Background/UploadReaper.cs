@@ -2,11 +2,15 @@ using System.Runtime.ExceptionServices;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Rules.Expiration;
 
 namespace BleepStore.Maintenance.Background;
 
 /// <summary>
-/// Aborts multipart uploads that have been idle for too long. Also deletes expired request results. The metadata stores the result of a
+/// Aborts multipart uploads that have been idle for too long, unless a lifecycle rule covers them.
+/// Also deletes expired request results. The metadata stores the result of a
 /// request for a while, so that a retry of the request is not applied twice.
 /// </summary>
 /// <param name="lease">How long an upload may go without receiving a part. Zero disables expiration.</param>
@@ -24,16 +28,11 @@ internal sealed class UploadReaper(IMetadataStore metadata, TimeSpan lease, Time
 
         var now = (await metadata.CheckTimeAsync(time.GetUtcNow(), cancellationToken)).Earliest;
         var idleSince = now - lease;
-        var uploads = await metadata.ListIdleUploadsAsync(idleSince, UploadsPerPass, cancellationToken);
+        var uploads = await ListExpiredAsync(idleSince, cancellationToken);
         var reaped = 0;
         var failure = default(ExceptionDispatchInfo);
-        foreach (var upload in uploads)
+        foreach (var (bucket, upload) in uploads)
         {
-            if (await FindBucketNameAsync(upload.BucketId, cancellationToken) is not { } bucket)
-            {
-                continue;
-            }
-
             var abort = new AbortUpload
             {
                 Time = now,
@@ -55,7 +54,7 @@ internal sealed class UploadReaper(IMetadataStore metadata, TimeSpan lease, Time
         }
 
         failure?.Throw();
-        return reaped > 0 && uploads.Length == UploadsPerPass;
+        return reaped > 0 && uploads.Count == UploadsPerPass;
     }
 
     /// <summary>Deletes one batch of expired request results. Returns false when no expired results remain.</summary>
@@ -72,10 +71,40 @@ internal sealed class UploadReaper(IMetadataStore metadata, TimeSpan lease, Time
             cancellationToken
         );
 
-    private async ValueTask<string?> FindBucketNameAsync(long bucketId, CancellationToken cancellationToken) =>
-        (
-            await metadata
+    // The client was given the rule's date in x-amz-abort-date.
+    private static bool IsLeftToRule(BucketRecord bucket, UploadRecord upload) =>
+        LifecycleConfiguration.Document.Find(bucket) is { } rules
+        && LifecycleEvaluator.FindAbort(rules, upload.Key, upload.InitiatedAt, LifecycleCalendar.Real) is not null;
+
+    // The uploads that are left to a rule are listed again in every pass, so the listing grows until it gets past them.
+    private async ValueTask<List<(string Bucket, UploadRecord Upload)>> ListExpiredAsync(
+        DateTimeOffset idleSince,
+        CancellationToken cancellationToken
+    )
+    {
+        for (var limit = UploadsPerPass; ; limit *= 4)
+        {
+            var idle = await metadata.ListIdleUploadsAsync(idleSince, limit, cancellationToken);
+            if (idle.IsEmpty)
+            {
+                return [];
+            }
+
+            var ids = idle.Select(upload => upload.BucketId).ToHashSet();
+            var buckets = await metadata
                 .EnumerateBucketsAsync(cancellationToken)
-                .FirstOrDefaultAsync(bucket => bucket.BucketId == bucketId, cancellationToken)
-        )?.Name;
+                .Where(bucket => ids.Contains(bucket.BucketId))
+                .ToDictionaryAsync(bucket => bucket.BucketId, cancellationToken: cancellationToken);
+            var expired = idle.Where(upload =>
+                    buckets.TryGetValue(upload.BucketId, out var bucket) && !IsLeftToRule(bucket, upload)
+                )
+                .Take(UploadsPerPass)
+                .Select(upload => (buckets[upload.BucketId].Name, upload))
+                .ToList();
+            if (expired.Count == UploadsPerPass || idle.Length < limit)
+            {
+                return expired;
+            }
+        }
+    }
 }

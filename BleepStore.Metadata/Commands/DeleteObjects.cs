@@ -65,6 +65,9 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
     /// <summary>The timestamp of new delete markers, or null to use the command's time.</summary>
     internal DateTimeOffset? MarkerTime { get; init; }
 
+    /// <summary>True to delete versions only here, whatever the bucket's replication rules say.</summary>
+    internal bool KeepsReplicas { get; init; }
+
     /// <summary>The number of the bucket's replication destinations. Used only to split the command.</summary>
     internal int ReplicationDestinations { get; init; }
 
@@ -124,7 +127,7 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
         }
 
         var outcomes = ImmutableArray.CreateBuilder<WriteOutcome>(Keys.Length);
-        var removed = ReplicationPlan.Of(bucket) is null ? null : new List<ObjectRecord>();
+        var removed = KeepsReplicas || ReplicationPlan.Of(bucket) is null ? null : new List<ObjectRecord>();
         foreach (var key in Keys)
         {
             outcomes.Add(Delete(transaction, bucket, key, removed));

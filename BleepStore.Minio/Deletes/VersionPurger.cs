@@ -145,7 +145,7 @@ internal sealed class VersionPurger(
                 Bucket = request.Bucket.Name,
                 BucketId = request.Bucket.BucketId,
                 Keys = keys,
-                ReplicationDestinations = ReplicationPlan.Of(request.Bucket)?.Destinations.Length ?? 0,
+                KeepsReplicas = true,
                 OwnerId = request.CallerId,
             },
             cancellationToken

@@ -4,6 +4,7 @@ using BleepStore.S3.Accounts;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Http;
 using BleepStore.Tests.Support.Servers;
+using BleepStore.Tests.Transfer.Replication;
 using Microsoft.Extensions.DependencyInjection;
 using static BleepStore.Tests.Minio.MinioModeFixture;
 
@@ -140,6 +141,27 @@ public sealed class ForceDeleteTests(MinioModeFixture fixture) : IClassFixture<M
             400
         );
         (await ListAsync(bucket)).ShouldBe("a a/1");
+    }
+
+    [Fact]
+    public async Task Replicas_are_kept()
+    {
+        var source = await CreateAsync(isVersioned: true);
+        var copy = await CreateAsync(isVersioned: true);
+        var rule = ReplicationSource.Rule(copy, more: "<DeleteReplication><Status>Enabled</Status></DeleteReplication>");
+        (await Minio.SendAsync("PUT", $"/{source}?replication", ReplicationSource.Document(rule))).Status.ShouldBe(200);
+        await Minio.SendAsync("PUT", $"/{source}/a", "x");
+        await TestTimeout.UntilAsync(async () => await ListAsync(copy) == "a", "the replica");
+
+        (await Minio.SendAsync("DELETE", $"/{source}/a", headers: Force)).Status.ShouldBe(204);
+
+        // The changes of one key arrive in order, so a deletion would arrive before this version.
+        var version = (await Minio.SendAsync("PUT", $"/{source}/a", "y")).Header("x-amz-version-id");
+        await TestTimeout.UntilAsync(
+            async () => (await Minio.SendAsync("GET", $"/{copy}/a?versionId={version}")).Status == 200,
+            "the second replica"
+        );
+        (await ListAsync(copy)).ShouldBe("a a");
     }
 
     private async Task<string> CreateAsync(bool isVersioned, params string[] keys)

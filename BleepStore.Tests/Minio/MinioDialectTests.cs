@@ -252,6 +252,8 @@ public sealed class MinioDialectTests(MinioModeFixture fixture) : IClassFixture<
         (await server.SendAsync("GET", "/box?prefix=%2F")).Elements("Key").ShouldBe(["/a", "/d/1"]);
         (await server.SendAsync("PUT", $"/box//big?partNumber=1&uploadId={uploadId}", "x")).Status.ShouldBe(200);
         await server.SendAsync("DELETE", "/box//a");
+        await server.SendAsync("DELETE", "/box//a");
+        await server.SendAsync("POST", "/box?delete", "<Delete><Object><Key>/a</Key></Object></Delete>");
         await server.SendAsync("DELETE", "/box//d", headers: ("x-minio-force-delete", "true"));
         (await server.SendAsync("GET", "/box")).Elements("Key").ShouldBe(["a", "d/1"]);
     }

@@ -8,12 +8,19 @@ namespace BleepStore.S3.Operations.Objects;
 /// <summary>Commits the deletions of a request, and reports each key to the log.</summary>
 internal sealed class ObjectDeleter(IMetadataStore metadata, IDeletionObserver? observer = null)
 {
-    public ValueTask<ImmutableArray<WriteOutcome>> ExecuteAsync(
+    public async ValueTask<ImmutableArray<WriteOutcome>> ExecuteAsync(
         S3Request request,
         DeleteObjects command,
         CancellationToken cancellationToken
-    ) =>
-        observer.ObserveAsync(new DeletionSource("request", command.Bucket, request), command.Keys, () =>
+    )
+    {
+        foreach (var entry in request.Incoming.Dialect.IsMinio ? command.Keys : [])
+        {
+            await LeadingSlash.KeepDistinctAsync(metadata, request.Bucket, entry.Key, command.Time, cancellationToken);
+        }
+
+        return await observer.ObserveAsync(new DeletionSource("request", command.Bucket, request), command.Keys, () =>
             metadata.ExecuteAsync(command, cancellationToken)
         );
+    }
 }

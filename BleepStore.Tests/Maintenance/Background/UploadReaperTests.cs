@@ -103,6 +103,35 @@ public sealed class UploadReaperTests : IAsyncDisposable
         (await OpenUploadsAsync()).ShouldBe(["bad"]);
     }
 
+    [Fact]
+    public async Task Uploads_that_a_rule_covers_are_left_to_it_and_hold_up_no_other()
+    {
+        await CreateBucketAsync();
+        var rule = new SetBucketConfiguration
+        {
+            Time = _time.GetUtcNow(),
+            Bucket = "bucket",
+            BucketId = _bucketId,
+            Name = "lifecycle",
+            Document =
+                "<LifecycleConfiguration><Rule><ID>a</ID><Status>Enabled</Status><Filter><Prefix>video</Prefix></Filter>"
+                + "<AbortIncompleteMultipartUpload><DaysAfterInitiation>30</DaysAfterInitiation></AbortIncompleteMultipartUpload>"
+                + "</Rule></LifecycleConfiguration>",
+        };
+        await _metadata.ExecuteAsync(rule, Token);
+        string[] covered = [.. Enumerable.Range(100, 150).Select(number => $"video{number}")];
+        foreach (var key in covered.Append("other"))
+        {
+            _time.Advance(TimeSpan.FromSeconds(1));
+            await OpenAsync(key);
+        }
+
+        _time.Advance(TimeSpan.FromDays(8));
+        await ReapAsync();
+
+        (await OpenUploadsAsync()).ShouldBe(covered);
+    }
+
     private async Task ReapAsync()
     {
         var reaper = new UploadReaper(_metadata, s_lease, _time);
