@@ -75,7 +75,7 @@ internal sealed class RestoreRoutes(BucketRestoreJobs jobs, BackupOptions option
             return AdminResponse.BadRequest($"bucket and to_bucket must be valid bucket names. {rule}");
         }
 
-        if (body.Snapshot?.Any(char.IsControl) == true)
+        if (body.Snapshot is { } snapshot && (string.IsNullOrWhiteSpace(snapshot) || snapshot.Any(char.IsControl)))
         {
             return AdminResponse.BadRequest("snapshot must be a snapshot name, a name prefix or a time.");
         }

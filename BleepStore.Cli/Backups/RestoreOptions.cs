@@ -102,10 +102,10 @@ internal sealed class RestoreOptions(CommandBuilder cli, TargetOptions shared)
         CancellationToken cancellationToken
     )
     {
-        if (parsed.GetValue(_snapshot) is "")
+        if (parsed.GetValue(_snapshot)?.Trim() is "")
         {
-            await cli.Errors.WriteLineAsync(
-                "bleepstore: warning: --snapshot is empty, so the latest snapshot is used."
+            throw new ConfigurationException(
+                "--snapshot is empty. Name a snapshot, or omit the option to restore the latest one."
             );
         }
 

@@ -23,7 +23,7 @@ internal sealed class RewindCommand(CommandBuilder cli)
     private readonly Option<string> _to = new("--to")
     {
         Description =
-            "Time to return to, such as 2030-01-31T12:00:00Z (UTC unless it names a zone), or a duration such as 2h",
+            "Time to return to, such as 2030-01-31T12:00:00Z (with a zone, unless this host uses UTC), or a duration such as 2h",
         HelpName = "TIME",
         Required = true,
     };
@@ -114,9 +114,9 @@ internal sealed class RewindCommand(CommandBuilder cli)
         ).Split('/', 2);
         var request = new RewindRequest(
             parts[0],
-            (await NormalizeTimeAsync(parsed, _to.Name))!,
+            NormalizeTime(parsed, _to.Name)!,
             parts.ElementAtOrDefault(1),
-            await NormalizeTimeAsync(parsed, _keepAfter.Name),
+            NormalizeTime(parsed, _keepAfter.Name),
             parsed.GetValue(_deleteUncertain),
             parsed.GetValue(_dryRun),
             parsed.GetValue(_byArrival)
@@ -183,7 +183,7 @@ internal sealed class RewindCommand(CommandBuilder cli)
     }
 
     /// <summary>Returns an absolute time in UTC. A relative time stays relative, because only the server's clock matches the versions' times.</summary>
-    private async Task<string?> NormalizeTimeAsync(ParseResult parsed, string option)
+    private string? NormalizeTime(ParseResult parsed, string option)
     {
         if (parsed.GetValue<string?>(option) is not { } text)
         {
@@ -207,12 +207,11 @@ internal sealed class RewindCommand(CommandBuilder cli)
                 : time;
         if (local != time)
         {
-            await cli.Errors.WriteLineAsync(
+            throw new ConfigurationException(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"bleepstore: warning: {option} has no offset, so it is read as UTC: {RewindSettings.Format(time)}. "
-                        + $"As local time, which 'aws s3 ls' prints, "
-                        + $"it would be {RewindSettings.Format(local)}. If you mean that, pass {option} {local:yyyy-MM-dd'T'HH:mm:ss.FFFFFFFzzz}."
+                    $"{option} = {text}: names no time zone. For local time, which 'aws s3 ls' prints, "
+                        + $"pass {option} {local:yyyy-MM-dd'T'HH:mm:ss.FFFFFFFzzz}. For UTC, pass {option} {RewindSettings.Format(time)}."
                 )
             );
         }

@@ -55,14 +55,14 @@ public sealed class RewindChoiceTests : RewindTest
     public void An_invalid_or_ambiguous_time_is_rejected(string text) => PastedTime.Parse(text).ShouldBeNull();
 
     [Fact]
-    public async Task A_time_without_an_offset_shows_both_readings_outside_UTC()
+    public async Task A_time_without_an_offset_is_rejected_outside_UTC()
     {
         await StartAsync();
 
-        var output = await RewindAsync(1, "2020-07-01 12:00:00", "--dry-run");
+        var output = await RewindAsync(2, "2020-07-01 12:00:00", "--dry-run");
 
         output.ShouldMatch(
-            @"read as UTC: 2020-07-01T12:00:00Z\. As local time.* 2020-07-01T10:00:00Z.*--to 2020-07-01T12:00:00\+02:00"
+            @"pass --to 2020-07-01T12:00:00\+02:00\. For UTC, pass --to 2020-07-01T12:00:00Z"
         );
         (await RewindAsync(1, "2020-07-01 12:00:00 CEST", "--dry-run")).ShouldStartWith(
             "Dry run: rewinding bucket photos to 2020-07-01T10:00:00Z"
