@@ -75,7 +75,7 @@ public sealed class ConfigurationDocumentTests
         options
             .Auth.Users.Select(user => (user.AccessKey, user.Policies.Length))
             .ShouldBe([("partner", 0), ("reader", 1)]);
-        options.Lifecycle.Day.ShouldBe(TimeSpan.FromSeconds(10));
+        options.Lifecycle.Day.ShouldBe(TimeSpan.FromDays(1));
     }
 
     /// <summary>Broker-specific keys are documented in docs/reference/event-sinks.md.</summary>
