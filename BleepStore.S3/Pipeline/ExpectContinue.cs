@@ -1,3 +1,5 @@
+using System.IO.Pipelines;
+using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Pipeline.Sending;
 using BleepStore.Storage;
 
@@ -27,7 +29,7 @@ internal static class ExpectContinue
             return;
         }
 
-        var body = new WatchedBody(context.Request.Body);
+        var body = new WatchedBody(context.Request.Body, context.Request.BodyReader);
         context.Request.Body = body;
         context.Response.OnStarting(
             static state =>
@@ -44,10 +46,22 @@ internal static class ExpectContinue
         );
     }
 
+    /// <summary>Returns the request's body as a <see cref="CancelableBody"/> whose reads <see cref="Guard"/> still sees.</summary>
+    public static Stream OpenCancelableBody(HttpContext context) =>
+        context.Request.Body is WatchedBody watched
+            ? watched.MakeCancelable()
+            : new CancelableBody(context.Request.BodyReader);
+
     /// <summary>Tracks whether the body was read. Kestrel sends the 100 response on the first read.</summary>
-    private sealed class WatchedBody(Stream inner) : ReadOnlyStream
+    private sealed class WatchedBody(Stream inner, PipeReader reader) : ReadOnlyStream
     {
         public bool WasRead { get; private set; }
+
+        public WatchedBody MakeCancelable()
+        {
+            inner = new CancelableBody(reader);
+            return this;
+        }
 
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
         {

@@ -51,7 +51,7 @@ internal sealed class RequestAdmission(
     )
     {
 #pragma warning disable CA2000 // The caller disposes.
-        var body = new BufferedDocument(context, incoming.Body, maxBytes, budget, counts);
+        var body = new BufferedDocument(context, ExpectContinue.OpenCancelableBody(context), maxBytes, budget, counts);
 #pragma warning restore CA2000
         return (incoming with { Body = body }, body);
     }

@@ -12,6 +12,8 @@ namespace BleepStore.Storage.Pool.Streaming;
 /// </summary>
 internal sealed class PoolWriter(PoolContext pool)
 {
+    private const string FullMessage = "Too few disks have free space to store the object.";
+
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
 
     public async ValueTask<StoredBlob> WriteAsync(
@@ -21,13 +23,8 @@ internal sealed class PoolWriter(PoolContext pool)
         CancellationToken cancellationToken
     )
     {
-        var started = pool.Time.GetTimestamp();
-        var plan = FindPlan(pool.Layout, length, pool.SeedFor(id), excluded: null);
-        while (plan is null)
-        {
-            await WaitForDisksAsync(started, length, failures: [], cancellationToken);
-            plan = FindPlan(pool.Layout, length, pool.SeedFor(id), excluded: null);
-        }
+        var plan = FindPlan(pool.Layout, length, pool.SeedFor(id), excluded: null)
+            ?? await WaitForPlanAsync(id, length, cancellationToken);
 
         using var skip = new Skip(pool.Skips, length);
         plan = AvoidSlowNodes(plan, length, pool.SeedFor(id), skip);
@@ -164,14 +161,14 @@ internal sealed class PoolWriter(PoolContext pool)
         {
             if (surplus.Count < source.DataShards)
             {
-                throw Failure(length, failures);
+                throw Failure(failures);
             }
 
             while (true)
             {
                 if (FindPlan(pool.Layout, length, pool.SeedFor(id), excluded) is not { } plan)
                 {
-                    await WaitForDisksAsync(started, length, failures, cancellationToken);
+                    await WaitForDisksAsync(started, failures, cancellationToken);
                     excluded.Clear();
                     continue;
                 }
@@ -186,7 +183,7 @@ internal sealed class PoolWriter(PoolContext pool)
                     static _ => { },
                     pool.Time,
                     cancellationToken
-                ) ?? throw Failure(length, failures);
+                ) ?? throw Failure(failures);
                 var write = await WriteAsync(id, plan, content, length, isRepair: true, skip: null, cancellationToken);
                 var placement = new Placement(plan.Code.Data, write.Slots);
                 if (plan.IsDurable(write.Slots))
@@ -218,14 +215,35 @@ internal sealed class PoolWriter(PoolContext pool)
         }
     }
 
+    // Free space and the states of the disks change at any time. A pool counts as full only if it had enough disks before and after one plan.
+    private async ValueTask<Plan> WaitForPlanAsync(BlobId id, long? length, CancellationToken cancellationToken)
+    {
+        var started = pool.Time.GetTimestamp();
+        while (true)
+        {
+            var layout = pool.Layout;
+            var hadEnoughDisks = HasEnoughDisks(layout);
+            if (FindPlan(layout, length, pool.SeedFor(id), excluded: null) is { } plan)
+            {
+                return plan;
+            }
+
+            if (hadEnoughDisks && HasEnoughDisks(layout))
+            {
+                throw new StorageFullException(FullMessage);
+            }
+
+            await WaitForDisksAsync(started, failures: [], cancellationToken);
+        }
+    }
+
     private async ValueTask WaitForDisksAsync(
         long started,
-        long? length,
         ImmutableArray<Exception> failures,
         CancellationToken cancellationToken
     )
     {
-        var failure = Failure(length, failures);
+        var failure = Failure(failures);
         if (failure is StorageFullException || pool.Time.GetElapsedTime(started) >= pool.RetryTimeout)
         {
             throw failure;
@@ -235,20 +253,18 @@ internal sealed class PoolWriter(PoolContext pool)
         await pool.RefreshAsync(cancellationToken);
     }
 
-    private IOException Failure(long? length, ImmutableArray<Exception> failures)
+    private static bool HasEnoughDisks(PoolLayout layout)
     {
-        var layout = pool.Layout;
         var replicas = layout.Code.Replicas;
-        var isOnlyFull = failures.IsEmpty
-            ? layout.IsDurable(
-                replicas,
-                layout
-                    .ChooseTargets(replicas, [], shardLength: long.MinValue, seed: 0)
-                    .Select(disk => disk?.Id ?? default)
-            ) && FindPlan(layout, length, seed: 0, excluded: null) is null
-            : failures.All(failure => failure is StorageFullException);
+        var targets = layout.ChooseTargets(replicas, [], shardLength: long.MinValue, seed: 0);
+        return layout.IsDurable(replicas, targets.Select(disk => disk?.Id ?? default));
+    }
+
+    private static IOException Failure(ImmutableArray<Exception> failures)
+    {
+        var isOnlyFull = !failures.IsEmpty && failures.All(failure => failure is StorageFullException);
         return isOnlyFull
-            ? new StorageFullException("Too few disks have free space to store the object.", failures.FirstOrDefault())
+            ? new StorageFullException(FullMessage, failures[0])
             : new StorageUnavailableException(
                 "Too few disks are online to store the object safely. Run 'bleepstore disk list' to see their states.",
                 innerException: failures.FirstOrDefault()

@@ -60,6 +60,7 @@ public sealed class DocumentAdmissionTests
         }
 
         await TestTimeout.UntilAsync(() => budget.ReservedBytes == 0);
+        server.Log.Lines.ShouldNotContain(line => line.Contains("draining", StringComparison.OrdinalIgnoreCase));
     }
 
     [Fact]
