@@ -197,7 +197,7 @@ internal sealed class ListenNotification(
 
             await using (var json = new Utf8JsonWriter(output))
             {
-                format.WriteLine(json, row, showsMetadata: visibility == EventVisibility.Whole);
+                format.WriteLine(json, row, showsDetails: visibility == EventVisibility.Whole);
             }
 
             output.Write("\n"u8);

@@ -58,24 +58,32 @@ internal sealed class MinioEventFormat(MinioOptions options, IMetadataStore meta
             json,
             row,
             PercentEncoding.Encode(row.Key, keepSlash: false).Replace("%20", "+", StringComparison.Ordinal),
-            showsMetadata: true
+            showsDetails: true
         );
         json.WriteEndObject();
     }
 
     /// <summary>Writes one line of a <see cref="ListenNotification"/> stream. The object key is not URL-encoded.</summary>
-    /// <param name="showsMetadata">False to omit the content type and user metadata, which a listing does not show.</param>
-    public void WriteLine(Utf8JsonWriter json, OutboxEvent row, bool showsMetadata)
+    /// <param name="showsDetails">False to omit the content type, the user metadata, and who made the change or owns the bucket.</param>
+    public void WriteLine(Utf8JsonWriter json, OutboxEvent row, bool showsDetails)
     {
         json.WriteStartObject();
-        WriteRecords(json, row, row.Key, showsMetadata);
+        WriteRecords(json, row, row.Key, showsDetails);
         json.WriteEndObject();
     }
 
-    private void WriteRecords(Utf8JsonWriter json, OutboxEvent row, string key, bool showsMetadata)
+    private void WriteRecords(Utf8JsonWriter json, OutboxEvent row, string key, bool showsDetails)
     {
-        var intent = row.Intent;
+        var intent = showsDetails
+            ? row.Intent
+            : row.Intent with
+            {
+                Principal = "",
+                BucketOwner = "",
+                SourceAddress = "",
+            };
         var details = row.Intent.Details ?? Internal;
+        details = showsDetails ? details : details.RemoveRange([Principal, UserAgent]);
         var principal = details.GetValueOrDefault(Principal, intent.Principal);
         json.WriteStartArray("Records");
         json.WriteStartObject();
@@ -112,7 +120,7 @@ internal sealed class MinioEventFormat(MinioOptions options, IMetadataStore meta
         );
         json.WriteString("arn", BucketName.ToArn(row.Bucket));
         json.WriteEndObject();
-        WriteObject(json, row, key, showsMetadata ? details : null);
+        WriteObject(json, row, key, showsDetails ? details : null);
         json.WriteEndObject();
         WriteMap(
             json,

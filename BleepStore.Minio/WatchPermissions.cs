@@ -9,11 +9,11 @@ namespace BleepStore.Minio;
 internal enum EventVisibility
 {
     Hidden,
-    WithoutMetadata,
+    WithoutDetails,
     Whole,
 }
 
-/// <summary>Keeps a stream of live events from showing what a Deny hides from listings and reads.</summary>
+/// <summary>Keeps a stream of live events from showing keys that a Deny hides from listings, or details of unreadable objects.</summary>
 internal sealed class WatchPermissions(AccessRules rules, S3Denials denials, IMetadataStore metadata)
 {
     public const string OneBucket = "s3:ListenBucketNotification";
@@ -52,9 +52,9 @@ internal sealed class WatchPermissions(AccessRules rules, S3Denials denials, IMe
         }
 
         var read = listing.WithRequirement(new("s3:GetObject", S3Resource.Bucket, Bucket: row.Bucket, Key: row.Key));
-        return await IsReadDeniedAsync(read, row, cancellationToken)
-            ? EventVisibility.WithoutMetadata
-            : EventVisibility.Whole;
+        return await MayReadAsync(read, row, cancellationToken)
+            ? EventVisibility.Whole
+            : EventVisibility.WithoutDetails;
     }
 
     private static AuthorizationRequest CreateCheck(
@@ -81,7 +81,7 @@ internal sealed class WatchPermissions(AccessRules rules, S3Denials denials, IMe
             && !await denials.NamesAsync(CreateCheck(request, OneBucket, name, bucket), cancellationToken);
     }
 
-    private async ValueTask<bool> IsReadDeniedAsync(
+    private async ValueTask<bool> MayReadAsync(
         AuthorizationRequest read,
         OutboxEvent row,
         CancellationToken cancellationToken
@@ -89,7 +89,7 @@ internal sealed class WatchPermissions(AccessRules rules, S3Denials denials, IMe
     {
         if (!await denials.TestsObjectTagsAsync(read, cancellationToken))
         {
-            return await denials.CoversAsync(read, cancellationToken);
+            return await rules.IsAllowedAsync(read, cancellationToken);
         }
 
         var versionId = row.VersionId.Length == 0 ? ObjectRecord.NullVersion : row.VersionId;
@@ -98,7 +98,7 @@ internal sealed class WatchPermissions(AccessRules rules, S3Denials denials, IMe
             : null;
 
         // The tags of an object that was since deleted or replaced are unknown.
-        return version?.ETag != row.ETag
-            || await denials.CoversAsync(read with { Object = version }, cancellationToken);
+        return version?.ETag == row.ETag
+            && await rules.IsAllowedAsync(read with { Object = version }, cancellationToken);
     }
 }

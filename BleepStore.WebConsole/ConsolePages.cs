@@ -66,6 +66,11 @@ internal sealed class ConsolePages(ConsoleSettings console, ConsoleAddresses add
         }
         else if (_files.Find(path.Length == Path.Length ? "index.html" : path[Path.Length..]) is { } file)
         {
+            if (path is Path or Path + "index.html")
+            {
+                ConsoleOrigin.Mark(context);
+            }
+
             await WriteAsync(context, file);
         }
         else

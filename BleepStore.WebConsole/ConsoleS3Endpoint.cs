@@ -14,6 +14,8 @@ internal sealed class ConsoleS3Endpoint(ConsoleSettings console, ConsoleAddresse
 
     private const string Prefix = ConsolePages.Path + RelativeUrl;
 
+    private readonly Uri? _url = console.Url is { } url ? new Uri(url) : null;
+
     /// <summary>
     /// Turns a signed request for this endpoint into an S3 request. Returns false for any other request and leaves that request unchanged.
     /// </summary>
@@ -34,13 +36,27 @@ internal sealed class ConsoleS3Endpoint(ConsoleSettings console, ConsoleAddresse
 
         request.RawTarget = request.RawTarget[Prefix.Length..];
         request.Path = request.RawTarget.Split('?', 2)[0];
+        Sandbox(context);
+        return true;
+    }
+
+    /// <summary>Sandboxes the response to a request on the S3 listener if a proxy serves it from the console's origin.</summary>
+    public void GuardOrigin(HttpContext context)
+    {
+        // A browser cannot sign a navigation or a script's request in the headers, and S3 clients need the object's own headers.
+        var isSignedInHeaders = context.Request.Headers.Authorization.Count > 0;
+        if (addresses.IsEnabled && !isSignedInHeaders && ConsoleOrigin.Includes(context.Request, _url))
+        {
+            Sandbox(context);
+        }
+    }
+
+    private static void Sandbox(HttpContext context) =>
         context.Response.OnStarting(() =>
         {
             ObjectSandbox.Apply(context);
             return Task.CompletedTask;
         });
-        return true;
-    }
 
     // The sign-in actions are unsigned, so allow an unsigned POST to the root path. Such a request cannot access a bucket.
     private bool IsSignIn(IHttpRequestFeature request) =>

@@ -84,6 +84,7 @@ internal sealed class FileMarks(
                         var needsCredentials =
                             needsPayer
                             || record.Encryption?.Mode == EncryptionMode.SseC
+                            || KmsPermissions.IsHiddenFromAnonymous(anonymous, record.Encryption)
                             || !keys.MayUse(record.Encryption, S3Request.AnonymousId);
                         marks["public"] =
                             !needsCredentials && await MayReadAsync(anonymous, bucket, file, record, cancellationToken);

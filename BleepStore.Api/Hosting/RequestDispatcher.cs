@@ -91,6 +91,10 @@ internal sealed class RequestDispatcher(
         {
             context.Features.Set(PathStyleFeature.Instance);
         }
+        else
+        {
+            consoleS3.GuardOrigin(context);
+        }
 
         var isAdmin = listener.Kind == ListenerKind.Admin && !consoleS3.TryRewrite(context);
         if (

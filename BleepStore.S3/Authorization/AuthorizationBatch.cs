@@ -11,8 +11,11 @@ internal static class AuthorizationBatch
     private const int StepsPerRecord = 64;
 
     /// <summary>Makes the request's further decisions share one budget. Do not call this for a response that streams without an end.</summary>
-    public static void Begin(VerifiedRequest request) =>
+    public static void Begin(VerifiedRequest request)
+    {
         request.BatchBudget ??= new WorkBudget(PolicyLimits.StepsPerBatch);
+        request.BatchComparisons ??= new(ReferenceEqualityComparer.Instance);
+    }
 
     /// <summary>Adds the work of one decision to the request's batch, if there is one.</summary>
     /// <exception cref="S3Exception">AccessDenied: the budget is exhausted. The whole request fails, so that no listing is silently incomplete.</exception>

@@ -5,6 +5,7 @@ using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization.Explanations;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Acl;
+using BleepStore.S3.Rules.Conditions;
 using BleepStore.S3.Rules.Policies;
 using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Protocol;
@@ -245,6 +246,41 @@ internal sealed class Authorizer(
             cancellationToken
         );
 
+    /// <summary>
+    /// Checks <c>s3:GetObject</c> for a write whose precondition tests the current object, because its outcome reveals that object. MinIO does not
+    /// require the permission. Returns null if it is allowed.
+    /// </summary>
+    public async ValueTask<S3Error?> RequireReadAsync(AuthorizationRequest write, CancellationToken cancellationToken)
+    {
+        if (write.IsMinio || write is not { Bucket: { } bucket, Requirement.Key: { } key })
+        {
+            return null;
+        }
+
+        var hasNoPolicy = AccessRules.HasNoPolicy(write.Caller, BucketAccess.ForBucket(bucket));
+        if (hasNoPolicy && AccessRules.BelongsToAccount(write.Caller, bucket.OwnerId))
+        {
+            return null;
+        }
+
+        var current = await metadata.FindObjectAsync(bucket.BucketId, key, cancellationToken);
+        var requirement = new AccessRequirement(
+            "s3:GetObject",
+            S3Resource.Object,
+            AclPermission.Read,
+            bucket.Name,
+            key
+        );
+        var read = new AuthorizationRequest(write.Request, write.Definition, requirement, bucket, current);
+        if (current is null && await rules.IsAllowedAsync(read.WithoutObject(), cancellationToken))
+        {
+            return null;
+        }
+
+        var denial = await RequireAsync(read, cancellationToken);
+        return denial?.WithCause($"A precondition on the object's content requires s3:GetObject. {denial.Cause}");
+    }
+
     /// <summary>Returns true if the permission overwrites or deletes an object, and the bucket's ACL can grant it.</summary>
     public static bool ReplacesObject(AccessRequirement requirement) =>
         requirement is { Action: "s3:PutObject" or "s3:DeleteObject", Permission: AclPermission.Write, Key: not null };
@@ -289,6 +325,14 @@ internal sealed class Authorizer(
         )
         {
             return await explainer.DenyAsync(check, cancellationToken);
+        }
+
+        var testsContent =
+            check.Requirement.Action is "s3:PutObject" or "s3:DeleteObject" or "s3:DeleteObjectVersion"
+            && WriteConditions.TestsContent(check.Request, check.Definition);
+        if (testsContent && await RequireReadAsync(check, cancellationToken) is { } unreadable)
+        {
+            return unreadable;
         }
 
         if (

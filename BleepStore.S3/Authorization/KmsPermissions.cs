@@ -21,6 +21,10 @@ internal sealed class KmsPermissions(
     TimeProvider time
 ) : IKmsPermissions
 {
+    /// <summary>Returns true if the request is anonymous and the object needs a KMS key. AWS never serves such a request, and MinIO does.</summary>
+    public static bool IsHiddenFromAnonymous(VerifiedRequest request, EncryptionRecord? encryption) =>
+        encryption?.Mode == EncryptionMode.SseKms && !request.IsSigned && !request.Incoming.Dialect.IsMinio;
+
     /// <inheritdoc/>
     public async ValueTask RequireAsync(
         S3Request request,
@@ -31,6 +35,13 @@ internal sealed class KmsPermissions(
         CancellationToken cancellationToken
     )
     {
+        if (action == IKmsPermissions.Decrypt && IsHiddenFromAnonymous(request.Verified, encryption))
+        {
+            throw new S3Exception(
+                S3Errors.AccessDenied.WithCause("The object is encrypted with SSE-KMS, so the request must be signed.")
+            );
+        }
+
         if (encryption?.Mode != EncryptionMode.SseKms || request.Caller is not Caller.Account caller)
         {
             return;

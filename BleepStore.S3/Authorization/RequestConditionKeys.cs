@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Globalization;
 using BleepStore.S3.Authentication.Identities;
@@ -16,7 +17,8 @@ namespace BleepStore.S3.Authorization;
 /// or parameter sets a key only if the operation acts on it.
 /// </summary>
 internal sealed class RequestConditionKeys(AuthorizationRequest authorization, StoreRegion region, DateTimeOffset now)
-    : ConditionKeyResolver(authorization.Caller, authorization.Request.Incoming, region, now)
+    : ConditionKeyResolver(authorization.Caller, authorization.Request.Incoming, region, now),
+        IConditionKeys
 {
     private ImmutableArray<KeyValuePair<string, string>>? _objectTags;
 
@@ -30,6 +32,8 @@ internal sealed class RequestConditionKeys(AuthorizationRequest authorization, S
 
     public override ImmutableArray<KeyValuePair<string, string>> ResourceTags =>
         authorization.Bucket is { } bucket ? BucketTagging.Document.Find(bucket)?.Tags ?? [] : [];
+
+    public ConcurrentDictionary<object, (string Value, bool Matches)>? Comparisons => Verified.BatchComparisons;
 
     private VerifiedRequest Verified => authorization.Request;
 

@@ -23,9 +23,12 @@ internal sealed class S3Denials(AccessRules rules, IPrincipalPolicies principals
         return NamedDenials.Denies(await ListPoliciesAsync(check, cancellationToken), request);
     }
 
-    /// <summary>Returns true if a Deny could depend on the tags of the object, which the caller must then load.</summary>
-    public ValueTask<bool> TestsObjectTagsAsync(AuthorizationRequest check, CancellationToken cancellationToken) =>
-        TestsKeyAsync(check, "s3:existingobjecttag/", cancellationToken);
+    /// <summary>Returns true if a decision could depend on the tags of the object, which the caller must then load.</summary>
+    public async ValueTask<bool> TestsObjectTagsAsync(AuthorizationRequest check, CancellationToken cancellationToken) =>
+        (await ListPoliciesAsync(check, cancellationToken))
+            .SelectMany(policy => policy.Statements)
+            .SelectMany(statement => statement.Conditions)
+            .Any(condition => condition.Key.StartsWith("s3:existingobjecttag/", StringComparison.Ordinal));
 
     /// <summary>Returns true if a Deny has a condition on a key that starts with a lowercase prefix.</summary>
     public async ValueTask<bool> TestsKeyAsync(

@@ -82,7 +82,7 @@ internal sealed record AccessLogLine(DateTimeOffset Time, string Operation, stri
             ErrorCode = response.Failure?.Code ?? "",
             BytesSent = exchange.BytesSent,
             Duration = duration,
-            Referer = context.Request.Headers.Referer.ToString(),
+            Referer = RedactSecrets(context.Request.Headers.Referer.ToString()),
             UserAgent = context.Request.Headers.UserAgent.ToString(),
             Verified = exchange.Verified,
             Tls = ClientTls.Find(context),

@@ -23,7 +23,9 @@ public sealed class ClusterKillTests(ITestOutputHelper output)
         await cluster.Servers[2].KillAsync(Token);
         const string target = $"/{CrashClient.Bucket}/own";
         (await client.SendAsync("GET", target, [], Token)).Status.ShouldBe(HttpStatusCode.ServiceUnavailable);
-        (await client.SendAsync("GET", target, [], Token, ("x-bleepstore-consistency", "local"))).Status.ShouldBe(HttpStatusCode.ServiceUnavailable);
+        (await client.SendAsync("GET", target, [], Token, ("x-bleepstore-consistency", "local"))).Status.ShouldBe(
+            HttpStatusCode.ServiceUnavailable
+        );
     }
 
     [Fact]

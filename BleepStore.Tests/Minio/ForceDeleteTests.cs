@@ -148,7 +148,10 @@ public sealed class ForceDeleteTests(MinioModeFixture fixture) : IClassFixture<M
     {
         var source = await CreateAsync(isVersioned: true);
         var copy = await CreateAsync(isVersioned: true);
-        var rule = ReplicationSource.Rule(copy, more: "<DeleteReplication><Status>Enabled</Status></DeleteReplication>");
+        var rule = ReplicationSource.Rule(
+            copy,
+            more: "<DeleteReplication><Status>Enabled</Status></DeleteReplication>"
+        );
         (await Minio.SendAsync("PUT", $"/{source}?replication", ReplicationSource.Document(rule))).Status.ShouldBe(200);
         await Minio.SendAsync("PUT", $"/{source}/a", "x");
         await TestTimeout.UntilAsync(async () => await ListAsync(copy) == "a", "the replica");

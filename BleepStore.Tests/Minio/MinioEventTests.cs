@@ -228,7 +228,10 @@ public sealed class MinioEventTests(MinioModeFixture fixture) : IClassFixture<Mi
     {
         var bucket = await fixture.CreateBucketAsync();
         var statement = TestIam.Json($"{{'Effect':'Deny',{deny.Replace("BUCKET", bucket, StringComparison.Ordinal)}}}");
-        var user = await fixture.CreateUserAsync(Minio, $"{Statement("s3:Listen*", "*")},{statement}");
+        var user = await fixture.CreateUserAsync(
+            Minio,
+            $"{Statement("s3:Listen*", "*")},{Statement("s3:GetObject", "*")},{statement}"
+        );
         using var ofBucket = await ListenAsync(Minio, $"/{bucket}?{Listen}", user.Signer);
         using var ofAll = await ListenAsync(Minio, $"/?{Listen}", user.Signer);
 
@@ -255,6 +258,28 @@ public sealed class MinioEventTests(MinioModeFixture fixture) : IClassFixture<Mi
             var line = await stream.ReadLineAsync(Token).AsTask().WaitAsync(TestTimeout.Limit, Token);
             var record = JsonNode.Parse(line!)!["Records"]![0]!["s3"]!["object"]!;
             return (record["key"]!.ToString(), record["userMetadata"] is not null);
+        }
+    }
+
+    [Fact]
+    public async Task A_stream_shows_metadata_and_identities_only_for_objects_that_the_watcher_may_read()
+    {
+        var bucket = await fixture.CreateBucketAsync();
+        var user = await fixture.CreateUserAsync(
+            Minio,
+            $"{Statement("s3:Listen*", "*")},{Statement("s3:GetObject", bucket + "/public")}"
+        );
+        using var stream = await ListenAsync(Minio, $"/{bucket}?{Listen}", user.Signer);
+
+        foreach (var key in new[] { "private", "public" })
+        {
+            await Minio.SendAsync("PUT", $"/{bucket}/{key}", "x", headers: ("x-amz-meta-reason", "salary"));
+            var line = await stream.ReadLineAsync(Token).AsTask().WaitAsync(TestTimeout.Limit, Token);
+
+            foreach (var detail in new[] { "salary", Minio.AccessKey, "\"127.0.0.1\"" })
+            {
+                line!.Contains(detail, StringComparison.Ordinal).ShouldBe(key == "public", line);
+            }
         }
     }
 

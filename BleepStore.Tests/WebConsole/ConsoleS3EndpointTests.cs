@@ -2,6 +2,7 @@ using System.Net;
 using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Api.Hosting;
+using BleepStore.Tests.Support.Http;
 using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.WebConsole;
@@ -100,6 +101,32 @@ public sealed class ConsoleS3EndpointTests
             using var response = await server.CreateHttpClient().SendAsync(request, Token);
             response.StatusCode.ShouldBe(HttpStatusCode.OK, url.AbsolutePath);
         }
+    }
+
+    [Theory]
+    [InlineData("console.example.com", false, true)]
+    [InlineData("console.example.com:9000", true, false)]
+    [InlineData("other.example.com", false, false)]
+    [InlineData("other.example.com", true, true)]
+    public async Task The_S3_port_sandboxes_objects_only_on_the_origin_of_the_console(
+        string host,
+        bool hasLoadedConsole,
+        bool isSandboxed
+    )
+    {
+        await using var server = await StartAsync("text/html", options =>
+            options.Set("console.url", "https://console.example.com").Set("auth.secret_key", "not-the-default-secret")
+        );
+        var page = new TestRequest("GET", "/console/", host.Split(':')[0]);
+        var cookie = (await RawClient.SendAsync(server.AdminEndpoint!, page.ToBytes(), Token)).Header("Set-Cookie");
+        var request = new TestRequest("GET", "/photos/key", host);
+        new TestSigner(server.AccessKey, server.SecretKey).Presign(request, TimeProvider.System.GetUtcNow());
+        request.With("Cookie", hasLoadedConsole ? cookie!.Split(';')[0] : "other=1");
+
+        var response = await RawClient.SendAsync(server.Endpoint, request.ToBytes(), Token);
+
+        response.Text.ShouldBe("content");
+        (response.Header("Content-Security-Policy") is not null).ShouldBe(isSandboxed);
     }
 
     private static async Task<TestServer> StartAsync(string contentType, Action<TestServerOptions>? configure = null)

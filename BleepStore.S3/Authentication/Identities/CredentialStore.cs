@@ -177,7 +177,7 @@ internal sealed class CredentialStore(
                 Before = key,
                 After = key.WithStatus(active, authority),
             };
-            
+
             // The command runs even if it changes nothing: the call may repeat a revocation that other servers have not seen yet.
             if (await metadata.ExecuteAsync(command, cancellationToken) == IdentityStatus.Done)
             {

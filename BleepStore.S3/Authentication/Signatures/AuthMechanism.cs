@@ -64,11 +64,12 @@ internal static class AuthMechanisms
     }
 
     /// <summary>Creates the error for a Signature Version 2 request that the configuration rules out.</summary>
-    public static S3Exception V2NotAllowed(SignatureV2Mode mode) =>
+    public static S3Exception V2NotAllowed(SignatureV2Mode mode, string usage = "") =>
         new(
             NotSupported()
                 .Error.WithCause(
-                    $"The request uses Signature Version 2, but auth.signature_v2 is '{mode.ToString().ToLowerInvariant()}'. Make the client use Version 4."
+                    $"The request uses Signature Version 2{usage}, but auth.signature_v2 is '{mode.ToString().ToLowerInvariant()}'. "
+                        + "Make the client use Version 4."
                 )
         );
 

@@ -5,7 +5,7 @@ namespace BleepStore.S3.Authentication.Signatures;
 /// <summary>Specifies which requests can use legacy Signature Version 2.</summary>
 internal enum SignatureV2Mode
 {
-    /// <summary>Presigned URLs only. Common clients still use Version 2 when they presign a URL for a custom endpoint.</summary>
+    /// <summary>Presigned URLs of objects only. Common clients still use Version 2 when they presign a URL for a custom endpoint.</summary>
     Presigned = 0,
 
     /// <summary>Presigned URLs and requests with an <c>Authorization: AWS …</c> header.</summary>

@@ -397,6 +397,12 @@ internal sealed partial class VerifiedRequest
                 throw AuthMechanisms.V2NotAllowed(options.SignatureV2);
             }
 
+            // Version 2 does not sign parameters such as prefix, so a link that lists one folder could list the whole bucket.
+            if (request.Key is null && options.SignatureV2 != SignatureV2Mode.All)
+            {
+                throw AuthMechanisms.V2NotAllowed(options.SignatureV2, " in a URL that names no object");
+            }
+
             return new VerifiedRequest(
                 request,
                 new Signer(credential, token),

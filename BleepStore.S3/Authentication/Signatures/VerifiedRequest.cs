@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using BleepStore.S3.Authentication.Forms;
 using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Protocol;
@@ -51,6 +52,9 @@ internal sealed partial class VerifiedRequest
     /// this one share the budget.
     /// </summary>
     public WorkBudget? BatchBudget { get; set; }
+
+    /// <summary>The latest comparison of each policy condition in a batch, or null outside a batch.</summary>
+    public ConcurrentDictionary<object, (string Value, bool Matches)>? BatchComparisons { get; set; }
 
     public bool IsSigned => Caller is Caller.Account;
 

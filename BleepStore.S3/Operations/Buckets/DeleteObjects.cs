@@ -170,6 +170,18 @@ internal sealed class DeleteObjects(
                         ? null
                         : await authorizer.RequireAsync(request, bypass, request.Bucket, cancellationToken)
                 );
+            if (denial is null && entry.TestsContent)
+            {
+                var write = new AuthorizationRequest(
+                    request.Verified,
+                    Definition,
+                    requirement,
+                    request.Bucket,
+                    Object: null
+                );
+                denial = await authorizer.RequireReadAsync(write, cancellationToken);
+            }
+
             if (denial is not null)
             {
                 entry.Error = denial;
@@ -260,6 +272,8 @@ internal sealed class DeleteObjects(
         public long? IfSize { get; init; }
 
         public DateTimeOffset? IfLastModified { get; init; }
+
+        public bool TestsContent => IfMatch is not (null or "*") || IfSize is not null || IfLastModified is not null;
 
         /// <summary>If set, the object is deleted only if this account owns it.</summary>
         public string? RequiredOwnerId { get; set; }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Wire.Protocol;
 
@@ -57,6 +58,20 @@ internal static class WriteConditions
                     ?? throw new S3Exception(
                         S3Errors.Argument(TimeHeader, time, "The time must be an HTTP date or an ISO 8601 timestamp.")
                     );
+    }
+
+    /// <summary>Returns true if a write's precondition tests more than the existence of the object.</summary>
+    public static bool TestsContent(VerifiedRequest request, S3OperationDefinition definition)
+    {
+        foreach (var header in DeleteHeaders)
+        {
+            if (request.Header(header) is not (null or "*") && definition.Applies(header))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     /// <summary>Parses a size in bytes, or returns null if it is invalid.</summary>

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 
 namespace BleepStore.S3.Rules.Policies;
@@ -17,6 +18,9 @@ internal interface IConditionKeys
 
     /// <summary>Returns true if the key's value may be wrong, so that a condition on it must count against the request.</summary>
     bool IsUnreliable(string key) => false;
+
+    /// <summary>Where the decisions of one request share the latest comparison of each condition. Null if they share nothing.</summary>
+    ConcurrentDictionary<object, (string Value, bool Matches)>? Comparisons => null;
 }
 
 /// <summary>An empty set of condition keys, for evaluating a policy without a request.</summary>

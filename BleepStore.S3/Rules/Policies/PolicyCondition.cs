@@ -74,6 +74,28 @@ internal sealed record PolicyCondition(ConditionOperator Operator, string Key, I
             return false;
         }
 
+        if (evaluation.Comparisons is not { } earlier)
+        {
+            return Compare(value, evaluation);
+        }
+
+        if (earlier.TryGetValue(this, out var last) && last.Value == value)
+        {
+            return last.Matches;
+        }
+
+        // A variable can have another value for the next key, and the result of an exhausted budget is meaningless.
+        var matches = Compare(value, evaluation);
+        if (!evaluation.Budget.IsExhausted && !Values.Any(expected => expected.Pattern.HasVariables))
+        {
+            earlier[this] = (value, matches);
+        }
+
+        return matches;
+    }
+
+    private bool Compare(string value, PolicyEvaluation evaluation)
+    {
         // Nobody knows what an invalid value was meant to match. Assume whichever result makes a Deny apply, or keeps an Allow from applying.
         var assumed = (Effect == PolicyEffect.Deny) != Operator.IsNegated;
         foreach (var expected in Values)

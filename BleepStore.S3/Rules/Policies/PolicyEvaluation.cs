@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using BleepStore.S3.Wire.Protocol;
 
@@ -14,6 +15,9 @@ internal sealed class PolicyEvaluation(IConditionKeys keys)
     private Dictionary<string, ImmutableArray<string>>? _values;
 
     public WorkBudget Budget { get; } = new(PolicyLimits.StepsPerDecision);
+
+    /// <inheritdoc cref="IConditionKeys.Comparisons"/>
+    public ConcurrentDictionary<object, (string Value, bool Matches)>? Comparisons => keys.Comparisons;
 
     /// <inheritdoc cref="IConditionKeys.IsDeferred"/>
     public bool IsDeferred(string key) => keys.IsDeferred(key);

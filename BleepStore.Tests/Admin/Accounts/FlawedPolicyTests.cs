@@ -150,7 +150,11 @@ public sealed class FlawedPolicyTests
         using var file = new TemporaryFile($"auth:\n  roles:\n    - name: ci\n      trust_policy: {Policy(GitHub)}");
 
         var error = Should.Throw<ConfigurationException>(() =>
-            ConfigurationLoader.Load(file.Path, new Dictionary<string, string>(), new Dictionary<string, SourcedValue>())
+            ConfigurationLoader.Load(
+                file.Path,
+                new Dictionary<string, string>(),
+                new Dictionary<string, SourcedValue>()
+            )
         );
 
         error.Message.ShouldContain("trusts every repository");

@@ -234,6 +234,7 @@ public sealed partial class AccessLogTests : IAsyncLifetime
     {
         var (bucket, target) = await CreateAsync("<TargetPrefix/>");
         await bucket.GetAsync("a\" 200 - \"b", ("User-Agent", "x\" 200 - \"y\\"));
+        await bucket.GetAsync("image", ("Referer", "http://host/page?X-Amz-Signature=c2VjcmV0"));
         var presigned = bucket.Request("GET", "key", "X-Amz-Security-Token=");
         TestBucket.Signer().Presign(presigned, TimeProvider.System.GetUtcNow());
         await bucket.SendAsItIsAsync(presigned);
@@ -255,6 +256,7 @@ public sealed partial class AccessLogTests : IAsyncLifetime
             string.Join('\n', lines.Select(line => line[8]))
         );
         lines.ShouldContain(line => line[16] == "\"x%22 200 - %22y\\\"");
+        lines.ShouldContain(line => line[15] == "\"http://host/page?X-Amz-Signature=REDACTED\"");
         var query = lines.Single(line => line[21] == "QueryString");
         query[8].ShouldContain("X-Amz-Signature=REDACTED");
         query[8].ShouldContain("X-Amz-Credential=");

@@ -61,7 +61,9 @@ public sealed class SignatureV2Tests
             .With("x-amz-meta-b", "2")
             .With("X-Amz-Meta-A", "1");
         _signer.Presign(request, Expires);
-        (await _fixture.VerifyAsync(request)).Payload.ShouldBeOfType<PayloadMode.Unsigned>();
+        (
+            await new VerifierFixture(SignatureV2Mode.All).VerifyAsync(request)
+        ).Payload.ShouldBeOfType<PayloadMode.Unsigned>();
     }
 
     [Theory]
@@ -191,6 +193,19 @@ public sealed class SignatureV2Tests
         {
             (await fixture.RefuseAsync(request)).Code.ShouldBe(refusal);
         }
+    }
+
+    [Theory]
+    [InlineData("/")]
+    [InlineData("/b?list-type=2&prefix=folder")]
+    [InlineData("/b/?versions")]
+    public async Task A_URL_that_names_no_object_is_accepted_only_if_all_requests_are(string target)
+    {
+        var request = new TestRequest("GET", target);
+        _signer.Presign(request, Expires);
+
+        await new VerifierFixture().RefuseAsync(request, S3Errors.InvalidRequest);
+        (await new VerifierFixture(SignatureV2Mode.All).VerifyAsync(request)).IsSigned.ShouldBeTrue();
     }
 
     [Theory]

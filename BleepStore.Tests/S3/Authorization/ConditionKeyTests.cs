@@ -19,7 +19,10 @@ public sealed class ConditionKeyTests : IAsyncLifetime
     {
         var bed = await CreateAsync(_attack);
         var eTag = (await bed.CallAsync(S3TestHost.Alice, "PUT", "/checked", "content")).Header("ETag");
-        await bed.MustPutPolicyAsync(Allow(Bob, "s3:DeleteObject", "BUCKET/*", "{'Null':{'s3:if-match':'false'}}"));
+        await bed.MustPutPolicyAsync(
+            Allow(Bob, "s3:DeleteObject", "BUCKET/*", "{'Null':{'s3:if-match':'false'}}"),
+            Allow(Bob, "s3:GetObject", "BUCKET/*")
+        );
         var body =
             $"<Delete><Object><Key>key</Key></Object><Object><Key>checked</Key><ETag>{eTag}</ETag></Object></Delete>";
         var md5 = Convert.ToBase64String(

@@ -95,6 +95,19 @@ public sealed class KmsDenialTests(KmsDenialTests.Fixture fixture) : IClassFixtu
         }
     }
 
+    [Fact]
+    public async Task A_public_policy_serves_no_SSE_KMS_object_to_anonymous_callers()
+    {
+        var bucket = await CreateBucketAsync();
+        var policy = TestIam.Policy(
+            $"{{'Effect':'Allow','Principal':'*','Action':'s3:GetObject','Resource':'~{bucket}/*'}}"
+        );
+        (await _iam.Root.S3Async("PUT", $"/{bucket}?policy", policy)).Status.ShouldBe(204);
+
+        (await fixture.Server.SendUnsignedAsync("GET", $"/{bucket}/pay")).Status.ShouldBe(403);
+        (await fixture.Server.SendUnsignedAsync("GET", $"/{bucket}/plain")).Status.ShouldBe(200);
+    }
+
     private async Task<string> CreateBucketAsync()
     {
         var bucket = await _iam.CreateBucketAsync("plain");

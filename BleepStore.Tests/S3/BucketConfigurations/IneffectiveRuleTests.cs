@@ -48,7 +48,12 @@ public sealed class IneffectiveRuleTests
     [InlineData(MinioQueue, "s3:ObjectAccessed:* s3:ObjectCreated:*", 200)]
     public async Task A_rule_needs_an_event_that_the_server_raises(string arn, string events, int status)
     {
-        await using var server = await TestServer.StartAsync(options => options.Set("server.compatibility", "minio").Set("auth.access_key", "rootuser").Set("auth.secret_key", "root-secret-1"));
+        await using var server = await TestServer.StartAsync(options =>
+            options
+                .Set("server.compatibility", "minio")
+                .Set("auth.access_key", "rootuser")
+                .Set("auth.secret_key", "root-secret-1")
+        );
         await server.SendAsync("PUT", "/source");
 
         (await NotifyAsync(server, Rule(arn, events))).ShouldBe(status);
@@ -104,10 +109,9 @@ public sealed class IneffectiveRuleTests
         (await site.Server.SendAsync("GET", "/source?replication")).Text.ShouldContain("111122223333");
         (await NotifyAsync(site.Server, notifications)).ShouldBe(200);
         (await ReplicateAsync(site, TaggedMarkers + WrongAccount)).ShouldBe(200);
-        (await site.Root.IamAsync("CreatePolicy", ("PolicyName", "new"), ("PolicyDocument", MistypedDeny))).ShouldRefuse(
-            400,
-            "MalformedPolicyDocument"
-        );
+        (
+            await site.Root.IamAsync("CreatePolicy", ("PolicyName", "new"), ("PolicyDocument", MistypedDeny))
+        ).ShouldRefuse(400, "MalformedPolicyDocument");
         var role = (await site.Metadata.FindIdentityAsync(RootOf(site), IdentityKind.Role, "old", Token))!;
         var caller = new PolicyCaller { FederatedProvider = GitHub };
         var request = new PolicyRequest("sts:AssumeRoleWithWebIdentity", "role", caller, NoConditionKeys.Instance);

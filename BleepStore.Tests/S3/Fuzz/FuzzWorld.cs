@@ -113,6 +113,10 @@ internal sealed class FuzzWorld(S3Model model, Random random, string host)
     public static bool MayRead(Credential? caller, ModelVersion version) =>
         caller?.AccountId == version.Owner || version.IsPublic;
 
+    /// <summary><c>If-Match</c> on a write needs permission to read the object, unless the caller owns the bucket.</summary>
+    public static bool MayTestContent(Credential? caller, ModelBucket bucket, string key) =>
+        IsOwner(caller, bucket) || MayRead(caller, bucket.Current(key)!);
+
     public FuzzStep Refused(string operation, TestRequest request, Credential? caller, int status, string code) =>
         new(operation, request, caller, status, code);
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Tests.Support.Http;
 
 namespace BleepStore.Tests.S3.Fuzz;
@@ -24,7 +25,7 @@ internal sealed class ObjectSteps(FuzzWorld world)
             return world.Denied("PutObject", request, caller);
         }
 
-        if (Broken(request, bucket, key, isSigned: caller is not null) is var (status, code))
+        if (Broken(request, bucket, key, caller) is var (status, code))
         {
             return world.Refused("PutObject", request, caller, status, code);
         }
@@ -125,7 +126,7 @@ internal sealed class ObjectSteps(FuzzWorld world)
             return world.Denied("DeleteObject", request, caller);
         }
 
-        if (bucket.Current(key) is not null && world.Chance(10))
+        if (bucket.Current(key) is not null && world.Chance(10) && FuzzWorld.MayTestContent(caller, bucket, key))
         {
             request.With("If-Match", "\"another\"");
             return world.Refused("DeleteObject", request, caller, 412, "PreconditionFailed");
@@ -270,8 +271,9 @@ internal sealed class ObjectSteps(FuzzWorld world)
     }
 
     /// <summary>Makes some requests invalid, so that they must be rejected without any effect.</summary>
-    private (int Status, string Code)? Broken(TestRequest request, ModelBucket bucket, string key, bool isSigned)
+    private (int Status, string Code)? Broken(TestRequest request, ModelBucket bucket, string key, Credential? caller)
     {
+        var isSigned = caller is not null;
         switch (world.Random.Next(30))
         {
             case 0:
@@ -300,7 +302,9 @@ internal sealed class ObjectSteps(FuzzWorld world)
                 return (412, "PreconditionFailed");
             case 8 when bucket.Current(key) is not null:
                 request.With("If-Match", "\"another\"");
-                return (412, "PreconditionFailed");
+                return FuzzWorld.MayTestContent(caller, bucket, key)
+                    ? (412, "PreconditionFailed")
+                    : (403, "AccessDenied");
             case 9 when bucket.Current(key) is null:
                 request.With("If-Match", "\"another\"");
                 return (404, "NoSuchKey");

@@ -61,9 +61,7 @@ public sealed class RewindChoiceTests : RewindTest
 
         var output = await RewindAsync(2, "2020-07-01 12:00:00", "--dry-run");
 
-        output.ShouldMatch(
-            @"pass --to 2020-07-01T12:00:00\+02:00\. For UTC, pass --to 2020-07-01T12:00:00Z"
-        );
+        output.ShouldMatch(@"pass --to 2020-07-01T12:00:00\+02:00\. For UTC, pass --to 2020-07-01T12:00:00Z");
         (await RewindAsync(1, "2020-07-01 12:00:00 CEST", "--dry-run")).ShouldStartWith(
             "Dry run: rewinding bucket photos to 2020-07-01T10:00:00Z"
         );
