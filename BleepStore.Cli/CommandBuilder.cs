@@ -142,7 +142,7 @@ internal sealed class CommandBuilder(
         Func<ParseResult, AdminClient, CancellationToken, Task<int>> action
     ) => CreateConnected(name, description, symbols, AdminUrl, async (parsed, target, cancellationToken) =>
         {
-            using var client = await target.ConnectAsync(errors, cancellationToken);
+            using var client = await target.ConnectAsync(cancellationToken);
             return await action(parsed, client, cancellationToken);
         });
 

@@ -8,10 +8,13 @@ using BleepStore.Configuration.Sources;
 using BleepStore.Maintenance.Background;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.Provisioning.Store;
 using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
 using BleepStore.S3.Pipeline.Audit;
+using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Clones;
 using BleepStore.S3.Rules.Replication;
 using static BleepStore.Admin.Routes.AdminParameter;
@@ -21,6 +24,8 @@ namespace BleepStore.Admin.Routes;
 /// <summary>The routes behind <c>config apply</c> and <c>config export</c>.</summary>
 internal sealed class DeclarationRoutes(
     IMetadataStore metadata,
+    OpenedStore store,
+    ReadOnlyMode readOnly,
     RootKey rootKey,
     BleepStoreOptions options,
     RootAccount root,
@@ -186,8 +191,13 @@ internal sealed class DeclarationRoutes(
         var isServerFile = sent.FileHash is { } hash && hash == DeclarationFile.FindHash(options.ConfigurationFile);
         declarations.Refresh(isForced: isServerFile);
         var mode = new ApplyMode(declarations, isServerFile, pruning, source);
+
+        // An applied file may change what the server's configuration declares, so its commands skip that check.
+#pragma warning disable CA2000 // The opened store owns the metadata.
+        var writable = new AccessGuardedMetadataStore(store.Metadata, readOnly);
+#pragma warning restore CA2000
         var scope = new DeclarationScope(
-            metadata,
+            writable,
             rootKey,
             ConfigurationLoader.ReplaceDeclared(options, values),
             root.Id,

@@ -54,13 +54,6 @@ internal sealed class DeploymentAdvice
             Use(action, StatusKinds.ObjectDataCorrupt);
         }
 
-        if (options.ConfigurationFile is { } file)
-        {
-            var action = StatusKinds.RestartChangesDeclarations.Action;
-            var text = action.Text.Replace("FILE", ShellText.Quote(Path.GetFullPath(file)), StringComparison.Ordinal);
-            Use(action with { Text = text }, StatusKinds.RestartChangesDeclarations);
-        }
-
         if (!hasPool)
         {
             var action = Read(

@@ -6,7 +6,6 @@ using BleepStore.Common;
 using BleepStore.Configuration.Values;
 using BleepStore.Maintenance.Presence;
 using BleepStore.Provisioning.Restart;
-using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Pipeline;
 using BleepStore.ServiceDefaults;
 using BleepStore.Transfer.Backups;
@@ -27,7 +26,6 @@ internal sealed class OverviewReader(
     UsageReader usage,
     DestinationReader replication,
     AccessReviewer reviewer,
-    RestartChangeReader restartChanges,
     BackupDamage backupDamage,
     StoreJobs jobs,
     FindingArranger arranger,
@@ -94,11 +92,6 @@ internal sealed class OverviewReader(
             token => reviewer.ListFindingsAsync(verifies, token),
             cancellationToken
         );
-        var previewing = ReadPartAsync(
-            "what a restart would change",
-            token => restartChanges.ReadAsync(verifies, token),
-            cancellationToken
-        );
         var probes = await checking;
         if (verifies && probes.Entries.Values.Any(CheckFindings.HasTimedOut))
         {
@@ -122,13 +115,12 @@ internal sealed class OverviewReader(
         var space = await listing;
         var destinations = await replicating;
         var access = await reviewing;
-        var effects = await previewing;
         await Task.WhenAll(refreshing, readingMarks);
 
         // A database that fails is one finding, however many parts need it.
         var databaseError = counts.Error ?? destinations.Error;
         string?[] errors = [cluster.Error, space.Error, isServing ? databaseError : null, peers.Error, rehearsal.Error];
-        string?[] doubts = databaseError is null ? [access.Error, effects.Error] : [];
+        string?[] doubts = databaseError is null ? [access.Error] : [];
         KnownServer[] known = [servers.DescribeSelf(probes), .. peers.Value ?? []];
         List<StatusFinding> found =
         [
@@ -140,7 +132,6 @@ internal sealed class OverviewReader(
             .. replication.ListFindings(destinations.Value ?? []),
             .. access.Value ?? [],
             .. backupDamage.Findings,
-            .. restartChanges.ListFindings(effects.Value ?? RestartEffects.None),
             .. errors.OfType<string>().Select(error => StatusKinds.StatusIncomplete.Create(error)),
             .. doubts.OfType<string>().Select(doubt => StatusKinds.StatusUncertain.Create(doubt)),
         ];
@@ -172,7 +163,6 @@ internal sealed class OverviewReader(
             Restart = RestartSafety.Decide(findings, known.Length, cluster.Value, redundancy?.SpareNodes ?? 0),
             Jobs = JobView.List(jobs),
             Tiers = counts.Value?.Tiers,
-            RestartChanges = RestartChangeReader.ListChanges(effects.Value),
         };
     }
 

@@ -3,7 +3,6 @@ using BleepStore.Admin.Disks;
 using BleepStore.Admin.Observability;
 using BleepStore.Cluster;
 using BleepStore.Common;
-using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.Transfer.Replication;
 
 namespace BleepStore.Admin.Status;
@@ -45,10 +44,6 @@ internal sealed record OverviewView(
 
     /// <summary>The storage tiers. Null if the status is <see cref="Incomplete"/>.</summary>
     public TierView[]? Tiers { get; init; }
-
-    /// <summary>The first changes that a restart would make to the declared things, the risky ones first. Null if there are none.</summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    public DeclaredChange[]? RestartChanges { get; init; }
 
     /// <summary>Describes a server that knows only why it cannot read the status.</summary>
     public static OverviewView Incomplete(ServerSummary server, string name, StatusFinding cause, Exception error)

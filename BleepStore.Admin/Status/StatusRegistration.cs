@@ -23,7 +23,6 @@ internal static class StatusRegistration
         services.AddSingleton<UsageReader>();
         services.AddSingleton<DestinationReader>();
         services.AddSingleton<AccessReviewer>();
-        services.AddSingleton<RestartChangeReader>();
         services.AddSingleton<FindingArranger>();
         services.AddSingleton<OverviewReader>();
         services.AddSingleton<RequestFailures>();

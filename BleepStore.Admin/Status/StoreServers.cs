@@ -27,15 +27,7 @@ internal sealed class StoreServers(
     /// <summary>Brings the findings of <see cref="DescribeSelf"/> up to date.</summary>
     public Task RefreshSelfAsync(CancellationToken cancellationToken) => findings.RefreshAsync(cancellationToken);
 
-    /// <summary>Describes this server, except for the declared changes of its last restart check. The caller has a newer preview of those.</summary>
-    public KnownServer DescribeSelf(HealthReport probes)
-    {
-        var report = findings.Describe(probes);
-        var current = Array.FindAll(report.Findings, finding =>
-            finding.Code != StatusKinds.RestartChangesDeclarations.Code
-        );
-        return KnownServer.Of(OwnName, report with { Findings = current });
-    }
+    public KnownServer DescribeSelf(HealthReport probes) => KnownServer.Of(OwnName, findings.Describe(probes));
 
     /// <summary>Lists the other servers.</summary>
     /// <param name="cluster">Null outside a cluster, or if its status could not be read.</param>

@@ -41,7 +41,7 @@ internal static class OpenedStoreRegistration
         services.AddSingleton<IMetadataStore>(provider => new AccessGuardedMetadataStore(
             store.Metadata,
             provider.GetRequiredService<ReadOnlyMode>(),
-            RestartWarnings.Observe
+            provider.GetRequiredService<ICommandCheck>()
         ));
 
         // The container would dispose the result of a factory, and so close the disks before the metadata log on them.
@@ -157,12 +157,12 @@ internal static class OpenedStoreRegistration
             store.Metadata
         ));
         services.AddSingleton<IDeclaredBuckets>(provider => provider.GetRequiredService<ServerDeclarations>());
-        services.AddSingleton(provider => new RestartPreview(
-            store,
+        services.AddSingleton<ICommandCheck>(provider => new DeclarationGuard(
             provider.GetRequiredService<ServerDeclarations>(),
-            environment
+            store.Metadata,
+            store.RootKey,
+            environment.Time
         ));
-        services.AddSingleton<RestartWarnings>();
         if (store.DeferredSeeding is { } seeding)
         {
             services.AddSingleton(seeding);

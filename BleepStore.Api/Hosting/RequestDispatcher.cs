@@ -3,7 +3,6 @@ using BleepStore.Admin.Local;
 using BleepStore.Admin.Observability;
 using BleepStore.Admin.Routes;
 using BleepStore.Minio;
-using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Pipeline.Sending;
 using BleepStore.S3.Wire.Protocol;
@@ -27,7 +26,6 @@ internal sealed class RequestDispatcher(
     ReadConsistencySelector reads,
     WrongPortHandler wrongPort,
     LocalAccess local,
-    RestartWarnings restartWarnings,
     MinioEndpoints? minio = null,
     SharedTraceEndpoint? trace = null
 )
@@ -137,7 +135,6 @@ internal sealed class RequestDispatcher(
         }
 
         reads.Apply(context);
-        restartWarnings.Watch(context, isAdmin);
         try
         {
             await (isAdmin ? ServeAdminAsync(context) : ServeS3Async(context, listener));

@@ -25,7 +25,7 @@ internal sealed class RemoteBackup(ServerTarget target, BackupArguments argument
     /// </param>
     public async Task<int> RunAsync(CancellationToken stop, CommandException? reason = null)
     {
-        using var client = await target.ConnectAsync(TextWriter.Null, stop);
+        using var client = await target.ConnectAsync(stop);
         try
         {
             _ = await client.SendAsync(BackupRoutes.GetBackup.Call(), stop);
@@ -62,7 +62,7 @@ internal sealed class RemoteBackup(ServerTarget target, BackupArguments argument
     /// <summary>Runs a bucket restore and returns the exit code.</summary>
     public async Task<int> RestoreAsync(RestoreRequest request, TextWriter output, CancellationToken stop)
     {
-        using var client = await target.ConnectAsync(TextWriter.Null, stop);
+        using var client = await target.ConnectAsync(stop);
         if (request.RootKey is not null)
         {
             RequirePrivate(client.Server);

@@ -93,7 +93,7 @@ internal sealed class BucketCommands(CommandBuilder cli)
         }
 
         var options = connection.Target.Options;
-        using var admin = await connection.Target.ConnectAsync(cli.Errors, cancellationToken);
+        using var admin = await connection.Target.ConnectAsync(cancellationToken);
         key = key with
         {
             Endpoint = options.Console.S3Url ?? connection.Server.GetLeftPart(UriPartial.Authority),
@@ -183,7 +183,7 @@ internal sealed class BucketCommands(CommandBuilder cli)
     ) => cli.CreateConnected(verb, description, arguments, _url, async (parsed, target, cancellationToken) =>
         {
             var server = await target.ResolveS3UrlAsync(cancellationToken);
-            using var handler = target.CreateS3Handler(cli.Errors);
+            using var handler = target.CreateS3Handler();
             using var client = Connect(target.Options, server, handler);
             try
             {

@@ -16,9 +16,9 @@ namespace BleepStore.Cli.Buckets;
 /// Edits bucket configurations on the S3 port with the root credentials. It passes documents as text, because the AWS SDK drops the elements that it
 /// does not know.
 /// </summary>
-internal sealed class BucketDocuments(ServerTarget target, Uri server, TextWriter warnings) : IDisposable
+internal sealed class BucketDocuments(ServerTarget target, Uri server) : IDisposable
 {
-    private readonly HttpMessageHandler _handler = target.CreateS3Handler(warnings);
+    private readonly HttpMessageHandler _handler = target.CreateS3Handler();
 
     /// <summary>Creates a command that prints the result of <paramref name="run"/> as JSON.</summary>
     public static Command CreateCommand(
@@ -33,7 +33,7 @@ internal sealed class BucketDocuments(ServerTarget target, Uri server, TextWrite
         return cli.CreateConnected(name, description, symbols, url, async (parsed, found, cancellationToken) =>
         {
             var address = await found.ResolveS3UrlAsync(cancellationToken);
-            using var documents = new BucketDocuments(found, address, cli.Errors);
+            using var documents = new BucketDocuments(found, address);
             try
             {
                 return await cli.PrintAsync((await run(parsed, documents, cancellationToken)).ToString());

@@ -21,7 +21,7 @@ internal sealed class OnlineCheck(CommandBuilder cli, CheckPlan plan, CheckResul
             throw new ConfigurationException("--repair needs a stopped server. Stop the server, or omit --repair.");
         }
 
-        using var client = await target.ConnectAsync(TextWriter.Null, stop);
+        using var client = await target.ConnectAsync(stop);
         var scope = await ReadScopeAsync(client, stop);
         await cli.Errors.WriteLineAsync($"check: using the running server at {client.Server}");
         if (plan.IsDeep)

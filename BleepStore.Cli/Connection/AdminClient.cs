@@ -21,12 +21,11 @@ namespace BleepStore.Cli.Connection;
 internal sealed class AdminClient(
     BleepStoreOptions options,
     string? url,
-    HttpMessageHandler? handler = null,
-    TextWriter? warnings = null
+    HttpMessageHandler? handler = null
 ) : IDisposable
 {
     private readonly HttpMessageHandler _handler = handler
-        ?? new WarningPrinter(ServerConnection.CreateHandler(options.Server), warnings ?? TextWriter.Null);
+        ?? ServerConnection.CreateHandler(options.Server);
     private readonly ClusterSettings? _ownNode = url is null ? options.Cluster : null;
     private Uri _server = ResolveUrl(options, url);
     private bool _isPortChecked = url is null || handler is not null;

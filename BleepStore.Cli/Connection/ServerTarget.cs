@@ -89,10 +89,9 @@ internal sealed class ServerTarget
     public BleepStoreOptions GetConfiguration() => _configured ?? throw _configurationError!;
 
     /// <summary>Creates a client for the admin API, which the caller must dispose.</summary>
-    /// <param name="warnings">Receives the server's warnings.</param>
     /// <exception cref="ConfigurationException">The address is unknown, or the server uses another store.</exception>
     [SuppressMessage("Reliability", "CA2000", Justification = "The client disposes the handler.")]
-    public async Task<AdminClient> ConnectAsync(TextWriter warnings, CancellationToken cancellationToken)
+    public async Task<AdminClient> ConnectAsync(CancellationToken cancellationToken)
     {
         if (Local is not null)
         {
@@ -100,11 +99,11 @@ internal sealed class ServerTarget
                 ?? throw new ConfigurationException(
                     $"The server at {Local.S3Url} runs with server.admin_port off, but this command needs the admin API."
                 );
-            return new AdminClient(Options, url.ToString(), new WarningPrinter(Local.CreateAdminHandler(), warnings));
+            return new AdminClient(Options, url.ToString(), Local.CreateAdminHandler());
         }
 
         await CheckAsync(AdminClient.ResolveUrl(Options, _url), cancellationToken);
-        return new AdminClient(Options, _url, warnings: warnings);
+        return new AdminClient(Options, _url);
     }
 
     /// <summary>Returns the S3 endpoint. Requests to it need <see cref="CreateS3Handler"/>.</summary>
@@ -122,10 +121,9 @@ internal sealed class ServerTarget
         return url;
     }
 
-    /// <summary>Creates a handler for the S3 port that prints the server's warnings.</summary>
-    [SuppressMessage("Reliability", "CA2000", Justification = "The outer handler owns the inner one.")]
-    public HttpMessageHandler CreateS3Handler(TextWriter warnings) =>
-        new WarningPrinter(Local?.CreateS3Handler() ?? ServerConnection.CreateHandler(Options.Server), warnings);
+    /// <summary>Creates a handler for the S3 port.</summary>
+    public HttpMessageHandler CreateS3Handler() =>
+        Local?.CreateS3Handler() ?? ServerConnection.CreateHandler(Options.Server);
 
     // The service's variables and secret files are not the operator's, so their absence does not show that the configuration is wrong.
     private static ConfigurationException Explain(ConfigurationException error, ConfigurationReads reads) =>

@@ -165,7 +165,7 @@ internal sealed class StorageCommands(CommandBuilder cli)
 
         if (!parsed.GetValue(_offline))
         {
-            using var client = await target.ConnectAsync(TextWriter.Null, cancellationToken);
+            using var client = await target.ConnectAsync(cancellationToken);
             if (hasTier)
             {
                 // The server first watches the tier for a running owner.
@@ -203,7 +203,7 @@ internal sealed class StorageCommands(CommandBuilder cli)
             );
         }
 
-        using var client = await target.ConnectAsync(cli.Errors, cancellationToken);
+        using var client = await target.ConnectAsync(cancellationToken);
         client.DisableTimeout();
         var call = StorageRoutes
             .ClaimStore.Call()

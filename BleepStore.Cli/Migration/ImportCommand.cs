@@ -126,7 +126,7 @@ internal sealed class ImportCommand(CommandBuilder cli)
             TimeProvider.System,
             CaBundle.Read(cli.Environment, isServer: false).AddTo
         );
-        using var targetHandler = store.CreateS3Handler(TextWriter.Null);
+        using var targetHandler = store.CreateS3Handler();
         using var source = driveHandler is null
             ? Connect(parsed, sourceHandler)
             : _from.Connect(driveHandler, parsed.GetValue(_endpoint));

@@ -48,7 +48,7 @@ internal sealed class HealthCommand(CommandBuilder cli)
     private async Task<int> CheckAsync(ServerTarget target, bool isIndented, CancellationToken cancellationToken)
     {
         var server = await target.ResolveS3UrlAsync(cancellationToken);
-        using var handler = target.CreateS3Handler(TextWriter.Null);
+        using var handler = target.CreateS3Handler();
         using var http = new HttpClient(handler) { Timeout = RequestTimeout };
         try
         {

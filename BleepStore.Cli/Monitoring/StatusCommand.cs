@@ -112,7 +112,7 @@ internal sealed class StatusCommand(CommandBuilder cli)
         {
             // A server that has just started has a new runtime file.
             var target = await cli.FindTargetAsync(parsed, cli.AdminUrl, TextWriter.Null, cancellationToken);
-            using var client = await target.ConnectAsync(TextWriter.Null, cancellationToken);
+            using var client = await target.ConnectAsync(cancellationToken);
             var status = await QueryAsync(target, client, verifies, testsDrives: verifies, cancellationToken);
             if (ListObstacles(status.View) is [_, ..] obstacles)
             {
@@ -176,7 +176,7 @@ internal sealed class StatusCommand(CommandBuilder cli)
     private async Task<Response> QueryOnceAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         var target = await cli.FindTargetAsync(parsed, cli.AdminUrl, cli.Errors, cancellationToken);
-        using var client = await target.ConnectAsync(cli.Errors, cancellationToken);
+        using var client = await target.ConnectAsync(cancellationToken);
         return await QueryAsync(target, client, verifies: true, testsDrives: false, cancellationToken);
     }
 

@@ -175,7 +175,7 @@ internal sealed class SiteCommands(CommandBuilder cli)
 
     private async Task<int> CompareAsync(ParseResult parsed, ServerTarget target, CancellationToken cancellationToken)
     {
-        using var local = await target.ConnectAsync(TextWriter.Null, cancellationToken);
+        using var local = await target.ConnectAsync(cancellationToken);
 
         // The other site gets this site's root credentials by default, and only the configuration has those.
         var hasCredentials = parsed.GetValue(_tokenFile) is not null || parsed.GetValue(_secretFile) is not null;

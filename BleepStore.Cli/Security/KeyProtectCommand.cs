@@ -95,7 +95,7 @@ internal sealed class KeyProtectCommand(CommandBuilder cli)
     private async Task<int> RunAsync(ParseResult parsed, ServerTarget server, CancellationToken cancellationToken)
     {
         var options = server.Options;
-        using var client = await server.ConnectAsync(TextWriter.Null, cancellationToken);
+        using var client = await server.ConnectAsync(cancellationToken);
         client.DisableTimeout();
         var (report, _) = await client.CallAsync(KeyServiceRoutes.ProtectKeys.Call(), cancellationToken);
         var named = parsed.GetValue(_backups) ?? [];

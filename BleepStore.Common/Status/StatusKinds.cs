@@ -196,14 +196,6 @@ internal static class StatusKinds
             "docs/reference/status.md#limits-of-the-restart-check"
         )
     );
-    public static readonly StatusKind RestartChangesDeclarations = Define(
-        "restart_changes_declarations",
-        Warning,
-        Read(
-            "If the file is right, restart the server, or run 'bleepstore config apply FILE --prune-own'. Otherwise, correct the file.",
-            "docs/reference/declarations.md#marks-and-restarts"
-        )
-    );
     public static readonly StatusKind SettingsDiffer = Define(
         "settings_differ",
         Error,

@@ -18,53 +18,50 @@ internal sealed record DeclaredDocument(string Setting, string Stored)
         new("policy", BucketAccess.PolicyName)
         {
             Read = (text, context) => RuleDocuments.ReadPolicy(text, context.Bucket),
-            WarnsWhenDropped = true,
         },
         new("cors", CorsConfiguration.Document.Name)
         {
             Read = (text, _) => RuleDocuments.ReadCors(text),
             Schema = DocumentSchema.Cors,
             HasFilters = true,
-            WarnsWhenDropped = true,
         },
         new("lifecycle", LifecycleConfiguration.Document.Name)
         {
             Read = (text, context) => RuleDocuments.ReadLifecycle(text, context.Compatibility),
             Schema = DocumentSchema.Lifecycle,
             HasFilters = true,
-            WarnsWhenDropped = true,
         },
         new("encryption", EncryptionConfiguration.Document.Name)
         {
             Read = (text, _) => RuleDocuments.ReadEncryption(text),
             Schema = DocumentSchema.Encryption,
+            IsProtection = true,
         },
         new("tags", BucketTagging.Document.Name) { Read = (text, _) => RuleDocuments.ReadBucketTags(text) },
         new("public_access_block", PublicAccessBlock.Document.Name)
         {
             Read = (text, _) => RuleDocuments.ReadPublicAccessBlock(text),
             Schema = DocumentSchema.PublicAccessBlock,
+            IsProtection = true,
         },
         new("website", WebsiteConfiguration.Document.Name)
         {
             Read = (text, _) => RuleDocuments.ReadWebsite(text),
             Schema = DocumentSchema.Website,
             HasFilters = true,
-            WarnsWhenDropped = true,
         },
         new("notifications", NotificationConfiguration.Document.Name)
         {
             Read = (text, context) => RuleDocuments.ReadNotifications(text, context.Compatibility, context.Queue),
             Schema = DocumentSchema.Notifications,
             HasFilters = true,
-            WarnsWhenDropped = true,
         },
         new("replication", ReplicationPlan.Configuration)
         {
             Read = null,
             Schema = DocumentSchema.Replication,
             HasFilters = true,
-            WarnsWhenDropped = true,
+            IsProtection = true,
         },
     ];
 
@@ -80,8 +77,8 @@ internal sealed record DeclaredDocument(string Setting, string Stored)
     /// <summary>True if an empty environment variable in the document can widen one of its rules.</summary>
     public bool HasFilters { get; init; }
 
-    /// <summary>True if a plan warns that the setting stays in force after the file has dropped it.</summary>
-    public bool WarnsWhenDropped { get; init; }
+    /// <summary>True if the setting stays in force after the file has dropped it.</summary>
+    public bool IsProtection { get; init; }
 
     public static DeclaredDocument? Find(string setting) => All.FirstOrDefault(kind => kind.Setting == setting);
 

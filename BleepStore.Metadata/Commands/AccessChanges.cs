@@ -52,7 +52,17 @@ public sealed record ChangeAccess : IdentityChange
             return (IdentityStatus.DirectoryManaged, identity);
         }
 
-        IdentityChange[] changes =
+        var changed = ListSteps().Aggregate(identity, (current, change) => change.Apply(transaction, current).Changed);
+        return (IdentityStatus.Done, changed with { IsDisabled = IsDisabled ?? identity.IsDisabled });
+    }
+
+    internal override IdentityRecord Preview(IdentityRecord identity)
+    {
+        var changed = ListSteps().Aggregate(identity, (current, change) => change.Preview(current));
+        return changed with { IsDisabled = IsDisabled ?? identity.IsDisabled };
+    }
+
+    private IdentityChange[] ListSteps() =>
         [
             .. Detach.Select(policy => new DetachPolicy(policy.Arn, policy.Name)),
             .. Attach.Select(policy => new AttachPolicy(policy.Arn, policy.Name, int.MaxValue)),
@@ -60,9 +70,6 @@ public sealed record ChangeAccess : IdentityChange
             .. Join.Select(group => new JoinGroup(group, int.MaxValue)),
             new SetIdentityTags(Tags, int.MaxValue),
         ];
-        var changed = changes.Aggregate(identity, (current, change) => change.Apply(transaction, current).Changed);
-        return (IdentityStatus.Done, changed with { IsDisabled = IsDisabled ?? identity.IsDisabled });
-    }
 }
 
 /// <summary>Replaces the document of a managed policy's default version.</summary>

@@ -11,6 +11,9 @@ public abstract record IdentityChange
         IMetadataTransaction transaction,
         IdentityRecord identity
     );
+
+    /// <summary>Returns the record as the change would leave it if it succeeds. A change that reads other rows must override this.</summary>
+    internal virtual IdentityRecord Preview(IdentityRecord identity) => Apply(transaction: null!, identity).Changed;
 }
 
 /// <summary>Adds or replaces an inline policy.</summary>
@@ -83,6 +86,9 @@ public sealed record AttachPolicy(string Arn, string? PolicyName, int Limit) : I
 
         return (IdentityStatus.Done, identity with { AttachedPolicies = identity.AttachedPolicies.Add(Arn) });
     }
+
+    internal override IdentityRecord Preview(IdentityRecord identity) =>
+        identity with { AttachedPolicies = [.. identity.AttachedPolicies.Union([Arn], StringComparer.Ordinal)] };
 }
 
 /// <summary>Detaches a managed policy.</summary>
@@ -110,6 +116,9 @@ public sealed record DetachPolicy(string Arn, string? PolicyName) : IdentityChan
 
         return (IdentityStatus.Done, identity with { AttachedPolicies = identity.AttachedPolicies.Remove(Arn) });
     }
+
+    internal override IdentityRecord Preview(IdentityRecord identity) =>
+        identity with { AttachedPolicies = identity.AttachedPolicies.Remove(Arn) };
 }
 
 /// <summary>Adds a user to a group. Succeeds if the user is already a member.</summary>
@@ -146,6 +155,9 @@ public sealed record JoinGroup(string Group, int Limit) : IdentityChange
         transaction.PutIdentity(group with { References = group.References + 1 });
         return (IdentityStatus.Done, identity with { Groups = identity.Groups.Add(group.Name) });
     }
+
+    internal override IdentityRecord Preview(IdentityRecord identity) =>
+        identity with { Groups = [.. identity.Groups.Union([Group], StringComparer.OrdinalIgnoreCase)] };
 }
 
 /// <summary>Removes a user from a group. Succeeds if the user is not a member.</summary>
@@ -169,6 +181,9 @@ public sealed record LeaveGroup(string Group) : IdentityChange
         transaction.PutIdentity(group with { References = group.References - 1 });
         return (IdentityStatus.Done, identity with { Groups = identity.Groups.Remove(group.Name) });
     }
+
+    internal override IdentityRecord Preview(IdentityRecord identity) =>
+        identity with { Groups = identity.Groups.Remove(Group, StringComparer.OrdinalIgnoreCase) };
 }
 
 /// <summary>Replaces a role's trust policy.</summary>

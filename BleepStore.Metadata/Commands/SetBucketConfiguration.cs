@@ -21,7 +21,7 @@ public sealed record SetBucketConfiguration : MetadataCommand<WriteOutcome>
     internal string? IfDocument { get; init; }
 
     /// <inheritdoc/>
-    public override bool FreesSpace => Document is null;
+    public override bool FreesSpace => Document is null || Document.Length < IfDocument?.Length;
 
     /// <inheritdoc/>
     public override int SizeBytes => 1024 + (2 * (Document?.Length ?? 0));

@@ -11,7 +11,6 @@ internal static class RestartFindings
             .. report.Warnings.Select(warning => DescribeWarning(report, warning)),
             // This advises a restart, so its risks come first.
             .. DescribePending(report),
-            .. report.Effects.Select(effect => StatusKinds.RestartChangesDeclarations.Create(effect)),
         ];
 
     private static StatusFinding DescribeFailure(RestartFailure failure)

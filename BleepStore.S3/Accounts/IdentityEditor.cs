@@ -10,7 +10,7 @@ using BleepStore.S3.Authorization;
 namespace BleepStore.S3.Accounts;
 
 /// <summary>Reads and changes users, groups and managed policies for the administrative APIs.</summary>
-internal sealed class IdentityEditor(IMetadataStore metadata, CredentialStore credentials, TimeProvider time)
+internal sealed class IdentityEditor(IMetadataStore metadata, CredentialStore credentials, TimeProvider time, ICommandCheck? check = null)
 {
     /// <summary>Converts policy ARNs to the form that <see cref="ChangeAccess"/> takes.</summary>
     public static ImmutableArray<(string Arn, string? Name)> Attachments(IEnumerable<string> arns) =>
@@ -128,6 +128,19 @@ internal sealed class IdentityEditor(IMetadataStore metadata, CredentialStore cr
         CancellationToken cancellationToken
     )
     {
+        // If the deletion that follows is rejected, the identity must keep everything.
+        var deletion = new DeleteIdentity
+        {
+            Time = time.GetUtcNow(),
+            AccountId = identity.AccountId,
+            Kind = identity.Kind,
+            Name = identity.Name,
+        };
+        if (check is not null && check.Covers(deletion))
+        {
+            await check.CheckAsync(deletion, cancellationToken);
+        }
+
         await foreach (var key in EnumerateKeysAsync(identity, cancellationToken))
         {
             if (await credentials.DeleteAsync(key, cancellationToken) is { } conflict)

@@ -13,11 +13,11 @@ namespace BleepStore.S3.Authorization;
 /// Enforces revocation. Every command of a request passes through this store, which applies the request's <see cref="AccessGuard"/> and
 /// the <see cref="ReadOnlyMode.Hold"/>. It also creates a tracing span for each query and command, if tracing is enabled.
 /// </summary>
-/// <param name="observe">Called with each command before it is checked.</param>
+/// <param name="check">Can reject the commands of requests.</param>
 internal sealed class AccessGuardedMetadataStore(
     IMetadataStore inner,
     ReadOnlyMode? readOnly = null,
-    Action<object>? observe = null
+    ICommandCheck? check = null
 ) : IMetadataStore, IBatchReader
 {
     public string Engine => inner.Engine;
@@ -332,13 +332,14 @@ internal sealed class AccessGuardedMetadataStore(
         CancellationToken cancellationToken
     )
     {
-        observe?.Invoke(command);
-        return readOnly is { Hold.IsCompleted: false } && AccessGuard.IsActive
-            ? throw new S3Exception(readOnly.Rejection)
-            : StoreSpan.EndAsync(
-                Start(command.GetType().Name),
-                AccessGuard.ExecuteAsync(inner, command, cancellationToken)
-            );
+        if (readOnly is { Hold.IsCompleted: false } && AccessGuard.IsActive)
+        {
+            throw new S3Exception(readOnly.Rejection);
+        }
+
+        return check is not null && check.Covers(command) && AccessGuard.IsActive
+            ? ExecuteCheckedAsync(check, command, cancellationToken)
+            : ExecuteGuardedAsync(command, cancellationToken);
     }
 
     public ValueTask<TimeBounds> CheckTimeAsync(DateTimeOffset now, CancellationToken cancellationToken) =>
@@ -351,4 +352,19 @@ internal sealed class AccessGuardedMetadataStore(
     public ValueTask DisposeAsync() => inner.DisposeAsync();
 
     private static Activity? Start(string query) => StoreSpan.StartMetadata(query);
+
+    private async ValueTask<TResult> ExecuteCheckedAsync<TResult>(
+        ICommandCheck required,
+        MetadataCommand<TResult> command,
+        CancellationToken cancellationToken
+    )
+    {
+        await required.CheckAsync(command, cancellationToken);
+        return await ExecuteGuardedAsync(command, cancellationToken);
+    }
+
+    private ValueTask<TResult> ExecuteGuardedAsync<TResult>(
+        MetadataCommand<TResult> command,
+        CancellationToken cancellationToken
+    ) => StoreSpan.EndAsync(Start(command.GetType().Name), AccessGuard.ExecuteAsync(inner, command, cancellationToken));
 }

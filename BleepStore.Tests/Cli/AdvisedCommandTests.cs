@@ -67,22 +67,6 @@ public sealed class AdvisedCommandTests
     }
 
     [Fact]
-    public void The_advice_to_apply_the_configuration_names_its_file()
-    {
-        var file = Path.GetFullPath("my store.yaml");
-        var options = ConfigurationLoader.Load(new Dictionary<string, SourcedValue>()) with
-        {
-            ConfigurationFile = file,
-        };
-
-        var finding = new DeploymentAdvice(options, hasPool: false).Fit(
-            StatusKinds.RestartChangesDeclarations.Create("")
-        );
-
-        finding.Action.Text.ShouldContain($"'bleepstore config apply '{file}' --prune-own'");
-    }
-
-    [Fact]
     public void A_command_in_a_message_is_never_wrapped()
     {
         const string Command = "'bleepstore disk add '/mnt/new disk''.";

@@ -297,7 +297,7 @@ public sealed class LocalCommandTests : IDisposable
         {
             var flags = new Dictionary<string, SourcedValue>();
             var target = await ServerTarget.FindAsync(FileOf("a"), flags, url: null, Variables, TextWriter.Null, Token);
-            client = await target.ConnectAsync(TextWriter.Null, Token);
+            client = await target.ConnectAsync(Token);
         }
 
         using (client)

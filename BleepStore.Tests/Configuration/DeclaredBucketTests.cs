@@ -67,7 +67,7 @@ public sealed class DeclaredBucketTests(TestServerFixture fixture) : IClassFixtu
     }
 
     [Fact]
-    public async Task A_restart_restores_declared_settings_and_keeps_the_others()
+    public async Task A_restart_restores_declared_settings_and_keeps_protections()
     {
         await SeedAsync(
             "{name: drift, public_read: true, quota: {max_objects: 5}, cors: [{AllowedMethods: [GET], AllowedOrigins: ['*']}]}"
@@ -83,7 +83,7 @@ public sealed class DeclaredBucketTests(TestServerFixture fixture) : IClassFixtu
         );
 
         await SeedAsync("{name: drift, public_read: true}");
-        (await FindAsync("drift")).Configurations.Keys.ShouldBe(["cors", "policy", "quota"]);
+        (await FindAsync("drift")).Configurations.Keys.ShouldBe(["policy", "quota"]);
         (await FindAsync("drift")).Versioning.ShouldBe(VersioningState.Enabled);
 
         await SeedAsync("{name: drift, public_read: false, versioning: false, cors: none, quota: {max_bytes: none}}");

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using BleepStore.Configuration.Declarations;
 using BleepStore.Configuration.Sections;
 using BleepStore.Maintenance.Compression;
@@ -15,12 +16,13 @@ namespace BleepStore.Provisioning.Store.Declarations;
 /// <summary>A declared bucket as it will be once its settings are applied, but before its replication rules are. A new bucket has the ID 0.</summary>
 internal sealed record PlannedBucket(DeclaredBucket Declared, BucketRecord Record);
 
-/// <summary>Plans the creation of the declared buckets and the changes to their settings. Settings that are not declared are kept.</summary>
+/// <summary>Plans the creation of the declared buckets and the changes to their settings. Settings that were never declared are kept.</summary>
 internal sealed class BucketPlanner(
     DeclarationScope scope,
     PolicyBinder binder,
     ReplicationPlanner replication,
     BucketValues values,
+    DeclaredSettingLedger ledger,
     DeclarationPlan plan
 )
 {
@@ -52,6 +54,19 @@ internal sealed class BucketPlanner(
 
             var applicable = bucket.OwnerId == scope.RootId ? declared : QuotaOnly(declared, bucket);
             planned[declared.Name] = await PlanUpdateAsync(applicable, bucket, cancellationToken);
+        }
+
+        foreach (var name in ledger.Buckets.Where(name => !planned.ContainsKey(name)))
+        {
+            var entry = new DeclaredBucket(name, BucketSettings.None);
+            if (await scope.Metadata.FindBucketAsync(name, cancellationToken) is { } bucket)
+            {
+                await PlanUpdateAsync(entry, bucket, cancellationToken);
+            }
+            else
+            {
+                ledger.Plan(entry, BucketSettings.None, bucket: null);
+            }
         }
 
         return planned;
@@ -106,7 +121,9 @@ internal sealed class BucketPlanner(
             OwnerId = owner,
             Acl = CannedAcl.Private(owner),
         };
-        var bucket = (await ResolvePolicyAsync(declared, empty, cancellationToken)).ApplyTo(empty);
+        var settings = await ResolvePolicyAsync(declared, empty, cancellationToken);
+        var bucket = settings.ApplyTo(empty);
+        ledger.Plan(declared, settings, bucket);
         var change = new DeclaredChange(DeclaredChange.Create, Subjects.Bucket(bucket.Name), [])
         {
             Values = await values.CompareAsync(empty, bucket, cancellationToken),
@@ -128,16 +145,20 @@ internal sealed class BucketPlanner(
         CancellationToken cancellationToken
     )
     {
-        var settings = await ResolvePolicyAsync(declared, bucket, cancellationToken);
+        var dropped = ledger.FindDropped(declared, bucket);
+        var removal = BucketSettings.None with { Configurations = dropped.ToImmutableDictionary(StringComparer.Ordinal) };
+        var reduced = removal.ApplyTo(bucket);
+        var settings = await ResolvePolicyAsync(declared, reduced, cancellationToken);
         var removesRules = declared.RemovesReplication && ReplicationPlan.Of(bucket) is not null;
         var wanted = settings.ApplyTo(
             removesRules
-                ? bucket with
+                ? reduced with
                 {
-                    Configurations = bucket.Configurations.Remove(ReplicationPlan.Configuration),
+                    Configurations = reduced.Configurations.Remove(ReplicationPlan.Configuration),
                 }
-                : bucket
+                : reduced
         );
+        ledger.Plan(declared, settings, wanted);
         if (wanted.ObjectLockEnabled && (settings.ObjectLock == false || settings.Versioning == false))
         {
             Skip(
@@ -177,6 +198,11 @@ internal sealed class BucketPlanner(
 
         async Task<bool> ApplyAsync(CancellationToken token)
         {
+            if (!await RemoveAsync(bucket, dropped, token))
+            {
+                return false;
+            }
+
             if (removesRules && !await replication.SetRulesAsync(bucket, rules: null, token))
             {
                 return false;
@@ -188,6 +214,33 @@ internal sealed class BucketPlanner(
             };
             return (await scope.Metadata.ExecuteAsync(command, token)).IsDone;
         }
+    }
+
+    // Each command checks the stored value, because a client may have replaced the declared one since the plan was made.
+    private async Task<bool> RemoveAsync(
+        BucketRecord bucket,
+        Dictionary<string, string?> dropped,
+        CancellationToken cancellationToken
+    )
+    {
+        foreach (var (name, rest) in dropped)
+        {
+            var command = new SetBucketConfiguration
+            {
+                Time = scope.Time.GetUtcNow(),
+                Bucket = bucket.Name,
+                BucketId = bucket.BucketId,
+                Name = name,
+                Document = rest,
+                IfDocument = bucket.Configurations[name],
+            };
+            if (!(await scope.Metadata.ExecuteAsync(command, cancellationToken)).IsDone)
+            {
+                return false;
+            }
+        }
+
+        return true;
     }
 
     // If the root account does not own the bucket, apply only the quota. A declared policy could expose the owner's objects, and a

@@ -133,11 +133,11 @@ internal sealed class DeclarationApplier(DeclarationScope scope)
         }
 
         var replication = new ReplicationPlanner(scope, plan);
-        var buckets = await new BucketPlanner(scope, binder, replication, new BucketValues(counter), plan).PlanAsync(
-            cancellationToken
-        );
+        var ledger = await DeclaredSettingLedger.ReadAsync(scope, plan, cancellationToken);
+        var planner = new BucketPlanner(scope, binder, replication, new BucketValues(counter), ledger, plan);
+        var buckets = await planner.PlanAsync(cancellationToken);
         await replication.PlanAsync(buckets, cancellationToken);
-        await new DeclaredBucketLedger(scope, plan).PlanAsync(buckets, cancellationToken);
+        await DeclaredBucketLedger.PlanAsync(scope, buckets, plan, cancellationToken);
         if (scope.Prunes is { } pruning)
         {
             scope.Files.Plan(scope.DeclaredSubjects, pruning, plan);

@@ -37,7 +37,7 @@ internal sealed class DeclarationPlan
     /// <summary>Explains where the store will keep something that the declaration lacks.</summary>
     public List<string> Notes { get; } = [];
 
-    /// <summary>The notes about access that outlives its declaration. The status repeats them.</summary>
+    /// <summary>The notes about access that outlives its declaration. The restart check repeats them.</summary>
     public List<string> Warnings { get; } = [];
 
     /// <summary>Explains consequences of the changes that the file's author may not expect.</summary>

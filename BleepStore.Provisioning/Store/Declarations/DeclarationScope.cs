@@ -68,6 +68,9 @@ internal sealed class DeclarationScope(
     /// <summary>Null at startup.</summary>
     public Pruning? Prunes => apply?.Pruning;
 
+    /// <inheritdoc cref="ApplyMode.Source"/>
+    public string? AppliedName => apply?.Source;
+
     /// <summary>Empty at startup.</summary>
     public DeclaredFileLedger Files { get; } =
         new(metadata, time, apply is { IsServerFile: false } ? apply.Source : null);
@@ -77,9 +80,7 @@ internal sealed class DeclarationScope(
 
     /// <summary>The declared identities, with the entries of each user combined.</summary>
     public Dictionary<IdentityKey, DeclaredIdentity> Identities { get; } =
-        Resolve(options, rootId)
-            .GroupBy(entry => entry.Key, entry => entry.Identity)
-            .ToDictionary(same => same.Key, same => same.Aggregate((all, next) => all.Plus(next)));
+        ListIdentities(options, rootId);
 
     /// <summary>The subjects of the declared identities, accounts, keys and buckets.</summary>
     public IEnumerable<string> DeclaredSubjects =>
@@ -96,6 +97,12 @@ internal sealed class DeclarationScope(
         ];
 
     private string RootNumber { get; } = AccountNumber.Of(rootId);
+
+    /// <inheritdoc cref="Identities"/>
+    public static Dictionary<IdentityKey, DeclaredIdentity> ListIdentities(BleepStoreOptions options, string rootId) =>
+        Resolve(options, rootId)
+            .GroupBy(entry => entry.Key, entry => entry.Identity)
+            .ToDictionary(same => same.Key, same => same.Aggregate((all, next) => all.Plus(next)));
 
     /// <summary>Returns the ID of an account that the configuration names. Anything that is not declared stands for the root account.</summary>
     public string AccountOf(string? account) => account is not null && _accounts.Contains(account) ? account : rootId;

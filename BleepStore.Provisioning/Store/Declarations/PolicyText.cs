@@ -11,8 +11,13 @@ internal static class PolicyText
     public static string Prefer(string? stored, string wanted) =>
         stored is not null && AreSame(stored, wanted) ? stored : wanted;
 
-    public static bool AreSame(string first, string second)
+    public static bool AreSame(string? first, string? second)
     {
+        if (first is null || second is null)
+        {
+            return first == second;
+        }
+
         try
         {
             return first == second || JsonNode.DeepEquals(JsonNode.Parse(first), JsonNode.Parse(second));
@@ -23,12 +28,12 @@ internal static class PolicyText
         }
     }
 
-    /// <summary>Returns an identity policy without its Allow statements, or null if nothing remains.</summary>
-    public static string? KeepDenials(string text)
+    /// <summary>Returns a policy without its Allow statements, or null if nothing remains.</summary>
+    public static string? KeepDenials(string text, PolicyKind kind = PolicyKind.Identity)
     {
         try
         {
-            _ = PolicyDocument.ParseStored(text, PolicyKind.Identity);
+            _ = PolicyDocument.ParseStored(text, kind);
             var policy = JsonNode.Parse(text)!.AsObject();
             JsonNode?[] statements = policy["Statement"] is JsonArray list ? [.. list] : [policy["Statement"]];
             JsonNode?[] denials =

@@ -13,11 +13,6 @@ internal sealed record RestartEffects(DeclaredChange[] Changes, string[] Warning
 
     public static readonly RestartEffects None = new([], []);
 
-    /// <summary>The configuration cannot be loaded or does not fit the store, so its effects are unknown.</summary>
-    public static readonly RestartEffects Unknown = None with { IsKnown = false };
-
-    public bool IsKnown { get; private init; } = true;
-
     /// <summary>Plans a startup without executing it. It compares the stored records, so it sees changes through every API and every server.</summary>
     /// <param name="next">The result of <see cref="ServerDeclarations.Load"/>.</param>
     /// <exception cref="ConfigurationException">The declarations do not fit the store.</exception>

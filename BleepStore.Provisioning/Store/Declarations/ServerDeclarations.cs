@@ -28,9 +28,10 @@ internal sealed class ServerDeclarations(
 
     private volatile BleepStoreOptions? _applied;
 
-    public string RootId => root.Id;
+    // False while the configuration on disk cannot be loaded.
+    private volatile bool _isCurrent = true;
 
-    public bool HasEntries => _current.Sources.Count > 0;
+    public string RootId => root.Id;
 
     /// <summary>The options with which the server has started.</summary>
     public BleepStoreOptions Started => started;
@@ -55,16 +56,18 @@ internal sealed class ServerDeclarations(
         {
             var options = Inputs.Load();
             _current = new Snapshot(options, hash, SourcesOf(options, root.Id));
+            _isCurrent = true;
             return options;
         }
         catch (ConfigurationException)
         {
-            _current = _current with { Options = null, Hash = hash };
+            _current = _current with { Hash = hash };
+            _isCurrent = false;
             throw;
         }
     }
 
-    /// <summary>Loads the configuration if its file has changed, and returns the result of the latest load.</summary>
+    /// <summary>Loads the configuration if its file has changed, and returns the last valid one.</summary>
     /// <param name="isForced">True to load it in any case, because the files that it names may have changed.</param>
     public Snapshot Refresh(bool isForced = false)
     {
@@ -87,7 +90,14 @@ internal sealed class ServerDeclarations(
     }
 
     /// <summary>Notes that <c>config apply</c> has applied the server's own file, perhaps with variables that this process lacks.</summary>
-    public void NoteApplied(BleepStoreOptions options) => _applied = options;
+    public void NoteApplied(BleepStoreOptions options)
+    {
+        _applied = options;
+        if (!_isCurrent)
+        {
+            _current = _current with { Options = options };
+        }
+    }
 
     /// <summary>Describes a change that a restart would make, in a sentence that names the file.</summary>
     public string Describe(DeclaredChange change)
@@ -187,7 +197,7 @@ internal sealed class ServerDeclarations(
     }
 
     /// <summary>The declarations at one time.</summary>
-    /// <param name="Options">Null if the configuration is invalid.</param>
-    /// <param name="Sources">Where each subject is declared in the last valid configuration.</param>
-    internal sealed record Snapshot(BleepStoreOptions? Options, string? Hash, Dictionary<string, string> Sources);
+    /// <param name="Options">The last valid configuration.</param>
+    /// <param name="Sources">Where each subject is declared.</param>
+    internal sealed record Snapshot(BleepStoreOptions Options, string? Hash, Dictionary<string, string> Sources);
 }

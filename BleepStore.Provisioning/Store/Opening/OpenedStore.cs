@@ -48,9 +48,6 @@ internal sealed record OpenedStore(
     /// <summary>Null unless a newer configuration has kept this server's own from being applied.</summary>
     public StoreSeeding? DeferredSeeding { get; init; }
 
-    /// <summary>True if the startup reported access that outlives its declaration.</summary>
-    public bool HasDeclarationWarnings { get; init; }
-
     /// <summary>Null unless the database could be shared and the storage cannot.</summary>
     public SingleServerCheck? SingleServer { get; init; }
 

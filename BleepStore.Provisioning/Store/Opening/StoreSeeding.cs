@@ -16,9 +16,6 @@ internal sealed partial class StoreSeeding(DeclarationScope scope, NodeBoot boot
 
     private readonly DeclarationRollout _rollout = new(scope, boot);
 
-    /// <summary>True if the last run reported access that outlives its declaration.</summary>
-    public bool HasWarnings { get; private set; }
-
     public static async Task<StoreSeeding> CreateAsync(
         OpenedStore store,
         BleepStoreOptions options,
@@ -71,7 +68,6 @@ internal sealed partial class StoreSeeding(DeclarationScope scope, NodeBoot boot
             {
                 routine = [.. routine, .. FindRootCreation(plan)];
                 hints.UnionWith(plan.Hints);
-                HasWarnings = plan.Warnings.Count > 0;
                 newer = await _rollout.FindNewerServerAsync(
                     claims: plan is { Errors.Count: 0, KeepsMissingEntries: false },
                     token

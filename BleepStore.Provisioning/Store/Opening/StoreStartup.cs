@@ -450,7 +450,6 @@ internal sealed class StoreStartup(
         return store with
         {
             DeferredSeeding = isApplied ? null : seeding,
-            HasDeclarationWarnings = seeding.HasWarnings,
         };
     }
 

@@ -117,7 +117,7 @@ internal sealed class CredentialStore(
     {
         if (configured.Keys.Contains(credential.AccessKey))
         {
-            return $"The access key {credential.AccessKey} is defined in the configuration. Remove it there and restart the server.";
+            return $"The access key {credential.AccessKey} is defined in the configuration. Remove it there and restart the server, or disable it.";
         }
 
         await metadata.ExecuteAsync(

@@ -16,6 +16,7 @@ internal static class SignatureErrors
             "RequestTimeTooSkewed" => QueryErrors.RequestExpired,
             "AccessDenied" => QueryErrors.AccessDenied.WithMessage(error.Message),
             "SlowDown" => QueryErrors.ServiceUnavailable.WithMessage(error.Message),
+            "DeclaredSetting" => new QueryError(error.Status, error.Code, error.Message),
             "InvalidURI" => QueryErrors.MalformedInput,
             "IncompleteBody" => QueryErrors.MalformedInput.WithMessage(error.Message),
             _ => QueryErrors.IncompleteSignature.WithMessage(error.Message),

@@ -51,6 +51,11 @@ internal static class S3Errors
         "ConditionalRequestConflict",
         "The conditional request cannot succeed due to a conflicting operation against this resource."
     );
+    public static readonly S3Error DeclaredSetting = new(
+        409,
+        "DeclaredSetting",
+        "The server's configuration declares this setting, so a restart would undo the change."
+    );
     public static readonly S3Error EntityTooLarge = new(
         400,
         "EntityTooLarge",

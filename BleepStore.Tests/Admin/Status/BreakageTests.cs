@@ -99,16 +99,6 @@ public sealed class BreakageTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_declared_bucket_is_deleted()
-    {
-        await _store.StartAsync();
-        await _store.Server.Client.DeleteBucketAsync(TestDeployment.Bucket, Token);
-        _store.Settings.Remove("server.buckets.0");
-
-        await ShouldCureAsync(StatusKinds.RestartChangesDeclarations, _store.StartAsync);
-    }
-
-    [Fact]
     public async Task The_disk_has_less_space_than_the_reserve()
     {
         _store.Settings["storage.min_free"] = "900TiB";

@@ -28,6 +28,7 @@ A fixture's folder is named KIND-N, or N for sqlite.
   served-key           A permanently deleted key that its replication destination still serves.
   unfinished           Open uploads with preconditions and inherited encryption, unsent and relayed attribute changes, and a restored bucket with the
                        mark of its public access block.
+  ineffective          The policies and rules that releases after 0.9.0 reject, and a bucket whose declared settings were deleted without effect.
   key-service          Keys that Vault has wrapped, an LDAP user with a session and a key, and declared and applied identities. The script needs
                        vault, slapd and ldapadd.
   backup               A full and an incremental snapshot. From backup-3 on, they hold linked, tiered and moved data. From backup-4 on, their metadata
@@ -449,6 +450,50 @@ def make_unfinished(data):
     return store
 
 
+def make_ineffective(data):
+    """Needs release 0.9.0, the last one that accepts all of this."""
+    def policy(**statement):
+        return json.dumps({'Version': '2012-10-17', 'Statement': [statement]})
+
+    declared = {
+        'server.buckets.0.name': 'site', 'server.buckets.0.public_read': 'true',
+        'server.buckets.0.lifecycle': '[{"ID": "old", "Status": "Enabled", "Filter": {}, "Expiration": {"Days": 30000}}]',
+    }
+    server, store = Server(data, ADMIN | declared).ready(), Store()
+    s3 = store.s3
+    for bucket in 'source', 'copy':
+        s3.create_bucket(Bucket=bucket)
+        s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={'Status': 'Enabled'})
+    for bucket in 'source', 'site':
+        store.put(bucket, 'file', 9000)
+        store.expect(f'/{bucket}/file')
+
+    def allow_markers_with_tags(params, **_):
+        params['body'] = params['body'].replace(b'</Rule>', b'<DeleteReplication><Status>Disabled</Status></DeleteReplication></Rule>')
+
+    s3.meta.events.register_first('before-call.s3.PutBucketReplication', allow_markers_with_tags)
+    s3.put_bucket_replication(Bucket='source', ReplicationConfiguration={'Role': 'arn:aws:iam::123456789012:role/unused', 'Rules': [{
+        'Priority': 1, 'Status': 'Enabled', 'Filter': {'Tag': {'Key': 'copied', 'Value': 'yes'}}, 'DeleteMarkerReplication': {'Status': 'Enabled'},
+        'Destination': {'Bucket': 'arn:aws:s3:::copy', 'Account': '111122223333'}}]})
+    s3.put_bucket_notification_configuration(Bucket='source', SkipDestinationValidation=True, NotificationConfiguration={
+        'QueueConfigurations': [{'QueueArn': 'arn:aws:sqs:us-east-1:000000000000:hook', 'Events': ['s3:IntelligentTiering']}], 'EventBridgeConfiguration': {}})
+    store.iam.create_policy(PolicyName='mistyped', PolicyDocument=policy(Effect='Deny', Action='s3:*', Resource='arn:aws:s3::source/*'))
+    trust = policy(
+        Effect='Allow', Action='sts:AssumeRoleWithWebIdentity',
+        Principal={'Federated': 'arn:aws:iam::111122223333:oidc-provider/token.actions.githubusercontent.com'})
+    roles = write(f'{temporary_directory()}/roles.yaml', f'auth: {{roles: [{{name: open, trust_policy: {trust}}}]}}')
+    run(data, 'config', 'apply', roles, '--source', 'roles', '--url', ADMIN_URL, settings=ADMIN)
+    server.stop()
+
+    server = Server(data, {}).ready()
+    store.expect('/source?replication', '111122223333', '<Key>copied</Key>')
+    store.expect('/source?notification', 's3:IntelligentTiering', 'EventBridgeConfiguration')
+    store.expect('/site?policy', 'PublicRead')
+    store.expect('/site?lifecycle', '<ID>old</ID>')
+    server.stop()
+    return store
+
+
 def make_claimed_pool(data):
     """Saves a copy of a pool that was claimed and stopped during a scrub, and the backup target that it shares with its original.
 
@@ -586,6 +631,7 @@ KINDS = {
     'replicated-pool': make_replicated_pool,
     'served-key': make_served_key,
     'unfinished': make_unfinished,
+    'ineffective': make_ineffective,
     'claimed-pool': make_claimed_pool,
     'key-service': make_key_service,
     'backup': make_backup,

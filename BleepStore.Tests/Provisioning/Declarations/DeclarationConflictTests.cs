@@ -105,18 +105,6 @@ public sealed class DeclarationConflictTests : IAsyncDisposable
         isComplete.ShouldBeFalse();
     }
 
-    [Fact]
-    public async Task Deleting_a_declared_bucket_warns_of_a_restart_even_while_the_file_is_invalid()
-    {
-        await using var site = new DeclaredSite();
-        await site.StartAsync("server: {buckets: [{name: one}]}");
-        site.Write("bleepstore.yaml", "auth: [");
-
-        await site.Server.Client.DeleteBucketAsync("one", Token);
-
-        await site.Server.Log.WaitForAsync("A restart may undo this change");
-    }
-
     private static string Replicate(string destination) =>
         "server: {buckets: [{name: one, versioning: true, replication: [{Status: Enabled, Filter: {}, "
         + $"DeleteMarkerReplication: {{Status: Enabled}}, Destination: {{Bucket: 'arn:aws:s3:::{destination}'}}}}]}}]}}";

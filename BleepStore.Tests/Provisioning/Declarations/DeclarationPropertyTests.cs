@@ -1,4 +1,7 @@
 using System.Text.Json.Nodes;
+using BleepStore.Provisioning.Store;
+using BleepStore.Provisioning.Store.Declarations;
+using Microsoft.Extensions.DependencyInjection;
 using static BleepStore.Tests.Provisioning.Declarations.DeclaredSite;
 
 namespace BleepStore.Tests.Provisioning.Declarations;
@@ -14,8 +17,6 @@ public sealed class DeclarationPropertyTests : IAsyncDisposable
     private readonly DeclaredSite _site = new();
     private readonly List<string> _history = [];
 
-    // What the operator has been shown since the file was last applied.
-    private readonly List<string> _warnings = [];
     private readonly string[] _entries = ["", "", "", ""];
 
     private string Yaml =>
@@ -32,7 +33,7 @@ public sealed class DeclarationPropertyTests : IAsyncDisposable
 
     [Fact]
     [Part(Parts.Slow)]
-    public Task Every_change_was_planned_and_no_access_returns_without_a_warning() => RunAsync(seed: 70, steps: 30);
+    public Task Every_change_was_planned_and_no_restart_undoes_a_request() => RunAsync(seed: 70, steps: 30);
 
     [Theory]
     [Part(Parts.Simulations)]
@@ -59,9 +60,9 @@ public sealed class DeclarationPropertyTests : IAsyncDisposable
         await _site.Root.S3Async("PUT", "/files/a");
         await _site.Root.S3Async("PUT", "/site/a");
 
-        // Every run checks at least one return of access.
+        // Every run checks at least one revocation that a restart would undo.
         await RunCommandAsync(random.Next(2) == 0 ? "bucket public remove site" : "user group leave ann staff");
-        (await RestartAsync()).ShouldBe(1);
+        (await RestartAsync()).ShouldBe(0);
         for (var step = 0; step < steps; step++)
         {
             switch (random.Next(10))
@@ -70,7 +71,7 @@ public sealed class DeclarationPropertyTests : IAsyncDisposable
                     await ChangeThroughApiAsync(random);
                     break;
                 case < 7:
-                    await RestartAsync();
+                    (await RestartAsync()).ShouldBe(0, History);
                     break;
                 case < 9:
                     await EditAsync(random);
@@ -112,11 +113,7 @@ public sealed class DeclarationPropertyTests : IAsyncDisposable
     {
         var (_, _, errors) = await DeclaredSite.RunAsync(_site.Server, command.Split(' '));
         _history.Add($"{command}: {errors}");
-        _warnings.AddRange(
-            errors
-                .Split("A restart would ")
-                .Where(sentence => sentence.Contains("restore any access", StringComparison.Ordinal))
-        );
+        (await ListRestartChangesAsync()).ShouldBeEmpty(History);
     }
 
     private async Task EditAsync(Random random)
@@ -141,9 +138,6 @@ public sealed class DeclarationPropertyTests : IAsyncDisposable
         var before = await MeasureAsync();
         var planned = await ApplyAsync("--dry-run");
         (await MeasureAsync()).ShouldBe(before, History);
-        _warnings.AddRange(
-            planned.Where(change => change!["widens_access"] is not null).Select(change => $"{change!["subject"]}")
-        );
         if (random.Next(2) == 0)
         {
             await RestartAsync();
@@ -192,14 +186,8 @@ public sealed class DeclarationPropertyTests : IAsyncDisposable
                 .Where(change => change!["widens_access"] is not null)
                 .Select(change => $"{change!["subject"]}");
             marked.Intersect(SubjectsOf(reader)).ShouldNotBeEmpty($"The access of {reader} was not marked.\n{History}");
-            _warnings
-                .Exists(warning =>
-                    SubjectsOf(reader).Any(subject => warning.Contains(subject, StringComparison.Ordinal))
-                )
-                .ShouldBeTrue($"{reader} gained access without a warning.\n{History}");
         }
 
-        _warnings.Clear();
         return after.Except(before).Count();
     }
 
@@ -213,8 +201,29 @@ public sealed class DeclarationPropertyTests : IAsyncDisposable
         return [.. JsonNode.Parse(output)!["changes"]!.AsArray()];
     }
 
-    private async Task<JsonNode?[]> ListRestartChangesAsync() =>
-        [.. (await _site.ReadStatusAsync())["restart_changes"]?.AsArray() ?? []];
+    private async Task<JsonNode?[]> ListRestartChangesAsync()
+    {
+        var store = _site.Server.Services.GetRequiredService<OpenedStore>();
+        var declarations = _site.Server.Services.GetRequiredService<ServerDeclarations>();
+        var scope = new DeclarationScope(
+            store.Metadata,
+            store.RootKey,
+            declarations.Load(),
+            declarations.RootId,
+            store.Ownership.Clones,
+            TimeProvider.System
+        );
+        var plan = await new DeclarationApplier(scope).PlanAsync(TestContext.Current.CancellationToken);
+        return
+        [
+            .. plan.Changes.Select(change => new JsonObject
+            {
+                ["action"] = change.Action,
+                ["subject"] = change.Subject,
+                ["widens_access"] = change.WidensAccess ? true : null,
+            }),
+        ];
+    }
 
     private async Task<string[]> MeasureAsync()
     {

@@ -265,7 +265,7 @@ public sealed class DeclaredPlanTests : IAsyncDisposable
         plan.ShouldContain("The group staff stays in force");
         plan.ShouldContain("The bucket site stays public");
         plan.ShouldContain(
-            "The policy setting of bucket open stays in force, although the file does not have it. To end it, declare 'policy: none'."
+            "The policy setting of bucket open stays in force, although the file does not have it. To end it, apply this file with --prune-own."
         );
         await _site.ApplyAsync(
             users + "server: {buckets: [{name: site, public_read: false}, {name: open, policy: none}]}",

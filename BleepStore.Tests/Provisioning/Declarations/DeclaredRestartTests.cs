@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
@@ -44,26 +43,13 @@ public sealed class DeclaredRestartTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_change_through_any_API_that_a_restart_would_undo_is_reported_and_the_restart_records_it()
+    public async Task A_restart_records_what_it_changes()
     {
         await _site.StartAsync(Store);
-        (await _site.RunAsync(0, "user", "policy", "attach", "ann", "AmazonS3ReadOnlyAccess")).ShouldNotContain(
-            "restart"
+        await _site.ApplyAsync(
+            $"auth: {{groups: [{{name: staff}}], users: [{User("ann")}]}}\n"
+                + "server: {buckets: [{name: site, public_read: false}]}"
         );
-        (await _site.ReadStatusAsync())["restart_changes"].ShouldBeNull();
-
-        (await _site.RunAsync(0, "group", "policy", "detach", "staff", "AmazonS3FullAccess")).ShouldMatch(
-            "warning: A restart would update group staff.*bleepstore.yaml"
-        );
-        (await _site.Root.IamAsync("RemoveUserFromGroup", ("UserName", "ann"), ("GroupName", "staff"))).Ok();
-        (await _site.Root.S3Async("DELETE", "/site?policy")).Status.ShouldBe(204);
-
-        await _site.Server.Log.WaitForAsync("A restart would update user ann: groups +staff");
-        await _site.Server.Log.WaitForAsync("A restart would update bucket site: +policy");
-        var warnings = (await _site.ReadStatusAsync())["warnings"]!.AsArray().Select(warning => $"{warning}");
-        warnings
-            .Count(warning => warning.Contains("restore any access that was revoked", StringComparison.Ordinal))
-            .ShouldBe(3);
 
         await _site.StartAsync(Store);
         _site.ListStartupChanges().ShouldBe(["updated bucket site", "updated group staff", "updated user ann"]);
@@ -71,14 +57,15 @@ public sealed class DeclaredRestartTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task The_status_follows_the_file_on_disk()
+    public async Task The_restart_check_follows_the_file_on_disk()
     {
         await _site.StartAsync(Store);
 
         _site.Write("bleepstore.yaml", "server: {buckets: [site]}");
-        (await _site.ReadStatusAsync())["warnings"]!.ToString().ShouldContain("A restart would remove user ann");
-        _site.Write("bleepstore.yaml", "server: {bukets: [site]}");
-        (await _site.ReadStatusAsync())["restart_changes"].ShouldBeNull("A restart that fails changes nothing.");
+
+        var output = await _site.RunAsync(0, "restart", "check");
+        output.ShouldContain("A restart would remove user ann");
+        output.ShouldContain("A restart would update bucket site: -policy");
     }
 
     [Fact]
@@ -90,7 +77,7 @@ public sealed class DeclaredRestartTests : IAsyncDisposable
         (await _site.Root.IamAsync("AddUserToGroup", ("UserName", "bob"), ("GroupName", "staff"))).Ok();
 
         await _site.StartWithoutFileAsync();
-        (await _site.ReadStatusAsync())["warnings"]!.ToString().ShouldContain("started without a configuration file");
+        await _site.Server.Log.WaitForAsync("started without a configuration file");
         await _site.StartAsync(Store);
         (await ListsAsync(_site.As(spare)), await ListsAsync(new(_site.Server, key, secret))).ShouldBe((true, true));
 
@@ -163,12 +150,7 @@ public sealed class DeclaredRestartTests : IAsyncDisposable
         await _site.Server.Log.WaitForAsync(
             "The account partner was removed, but these still have access: user partner/exporter"
         );
-        (await _site.ReadStatusAsync())["warnings"]!
-            .AsArray()
-            .Select(JsonText)
-            .ShouldContain(warning => warning.Contains("role partner/reader"));
-
-        static string JsonText(JsonNode? node) => $"{node}";
+        (await _site.RunAsync(0, "restart", "check")).ShouldContain("role partner/reader");
     }
 
     [Fact]

@@ -3,12 +3,10 @@ using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Amazon.S3;
 using BleepStore.Provisioning.Restart;
-using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.Tests.EndToEnd.Clients;
 using BleepStore.Tests.Metadata.Servers;
 using BleepStore.Tests.Provisioning.RootKeys;
 using BleepStore.Tests.Support.Servers;
-using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Provisioning.Restart;
 
@@ -217,10 +215,6 @@ public sealed class RestartOracleTests : IAsyncDisposable
         (await _bed.CheckAsync())
             .Effects.ShouldHaveSingleItem()
             .ShouldStartWith("A restart would update policy read: document");
-        var preview = await _bed
-            .Server.Services.GetRequiredService<RestartPreview>()
-            .GetAsync(mayBeCached: false, Token);
-        preview.Changes.ShouldHaveSingleItem().Subject.ShouldBe("policy read");
         await _bed.ShouldPredictAsync(step: null);
         await _bed.Server.Log.WaitForAsync("Applied the configuration: updated policy read: document");
     }

@@ -253,8 +253,14 @@ internal static class StoredRecords
         new(
             "declaration.bucket/",
             StoreMoves.None,
-            "It only informs plans, and refers to bucket IDs.",
+            "It only marks buckets, and refers to their IDs.",
             "DeclaredBucketLedger Prefix"
+        ),
+        new(
+            "declaration.settings/",
+            StoreMoves.None,
+            "The next startup or apply records it again. Until then, no setting is removed.",
+            "DeclaredSettingLedger Prefix"
         ),
         new(
             "declaration.file/",

@@ -1,5 +1,4 @@
 // HTTP requests with UTF-8 headers. Uses XMLHttpRequest because fetch does not report upload progress.
-import { fail } from './notices.js';
 import { parse, text as textOf } from './xml.js';
 
 export class RequestError extends Error {
@@ -105,9 +104,7 @@ export function uncheckedRequest({ method, url, headers, body, progress, signal,
         text = isXml ? undefined : xhr.responseText;
       const json = text && /json/.test(xhr.getResponseHeader('Content-Type')) ? parsed(text) : undefined;
       if (xhr.status >= 200 && xhr.status < 300 && xml?.documentElement?.tagName !== 'Error') {
-        const received = headersOf(xhr);
-        if (received['x-bleepstore-warning']) fail(received['x-bleepstore-warning']);
-        resolve({ status: xhr.status, xml, json, text, headers: received });
+        resolve({ status: xhr.status, xml, json, text, headers: headersOf(xhr) });
       } else if (!xml && !json && xhr.getResponseHeader('x-amz-error-code')) {
         reject(new RequestError(xhr.status, xhr.getResponseHeader('x-amz-error-code'), text));
       } else {

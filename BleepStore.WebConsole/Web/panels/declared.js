@@ -11,7 +11,7 @@ export const declared = (kind, source) =>
     h(
       'p',
       {},
-      `This ${kind} is declared in ${source}. Change its declared settings there, or they are reset when it is applied again.`,
+      `This ${kind} is declared in ${source}. Change its declared settings there, and apply the change.`,
     ),
   );
 
