@@ -2,7 +2,6 @@ using BleepStore.Admin.Live;
 using BleepStore.Admin.Observability.Health;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Monitoring;
-using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Provisioning.Restart;
 using BleepStore.Provisioning.Store;

@@ -6,7 +6,6 @@ using System.Text;
 using System.Text.Json;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Checks;
-using BleepStore.Cli.Printing;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Coordination;
 using BleepStore.Common;
@@ -18,14 +17,10 @@ using BleepStore.S3.Wire.Protocol;
 namespace BleepStore.Cli.Connection;
 
 /// <summary>An admin API client. Authenticates with the admin token if one is configured, and otherwise signs with the root credentials.</summary>
-internal sealed class AdminClient(
-    BleepStoreOptions options,
-    string? url,
-    HttpMessageHandler? handler = null
-) : IDisposable
+internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMessageHandler? handler = null)
+    : IDisposable
 {
-    private readonly HttpMessageHandler _handler = handler
-        ?? ServerConnection.CreateHandler(options.Server);
+    private readonly HttpMessageHandler _handler = handler ?? ServerConnection.CreateHandler(options.Server);
     private readonly ClusterSettings? _ownNode = url is null ? options.Cluster : null;
     private Uri _server = ResolveUrl(options, url);
     private bool _isPortChecked = url is null || handler is not null;

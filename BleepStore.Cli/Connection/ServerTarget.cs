@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using BleepStore.Cli.Checks;
-using BleepStore.Cli.Printing;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sources;
 using BleepStore.Provisioning.Startup;

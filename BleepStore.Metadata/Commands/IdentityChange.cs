@@ -88,7 +88,10 @@ public sealed record AttachPolicy(string Arn, string? PolicyName, int Limit) : I
     }
 
     internal override IdentityRecord Preview(IdentityRecord identity) =>
-        identity with { AttachedPolicies = [.. identity.AttachedPolicies.Union([Arn], StringComparer.Ordinal)] };
+        identity with
+        {
+            AttachedPolicies = [.. identity.AttachedPolicies.Union([Arn], StringComparer.Ordinal)],
+        };
 }
 
 /// <summary>Detaches a managed policy.</summary>
@@ -118,7 +121,10 @@ public sealed record DetachPolicy(string Arn, string? PolicyName) : IdentityChan
     }
 
     internal override IdentityRecord Preview(IdentityRecord identity) =>
-        identity with { AttachedPolicies = identity.AttachedPolicies.Remove(Arn) };
+        identity with
+        {
+            AttachedPolicies = identity.AttachedPolicies.Remove(Arn),
+        };
 }
 
 /// <summary>Adds a user to a group. Succeeds if the user is already a member.</summary>
@@ -157,7 +163,10 @@ public sealed record JoinGroup(string Group, int Limit) : IdentityChange
     }
 
     internal override IdentityRecord Preview(IdentityRecord identity) =>
-        identity with { Groups = [.. identity.Groups.Union([Group], StringComparer.OrdinalIgnoreCase)] };
+        identity with
+        {
+            Groups = [.. identity.Groups.Union([Group], StringComparer.OrdinalIgnoreCase)],
+        };
 }
 
 /// <summary>Removes a user from a group. Succeeds if the user is not a member.</summary>
@@ -183,7 +192,10 @@ public sealed record LeaveGroup(string Group) : IdentityChange
     }
 
     internal override IdentityRecord Preview(IdentityRecord identity) =>
-        identity with { Groups = identity.Groups.Remove(Group, StringComparer.OrdinalIgnoreCase) };
+        identity with
+        {
+            Groups = identity.Groups.Remove(Group, StringComparer.OrdinalIgnoreCase),
+        };
 }
 
 /// <summary>Replaces a role's trust policy.</summary>

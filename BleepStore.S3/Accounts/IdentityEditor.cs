@@ -10,7 +10,12 @@ using BleepStore.S3.Authorization;
 namespace BleepStore.S3.Accounts;
 
 /// <summary>Reads and changes users, groups and managed policies for the administrative APIs.</summary>
-internal sealed class IdentityEditor(IMetadataStore metadata, CredentialStore credentials, TimeProvider time, ICommandCheck? check = null)
+internal sealed class IdentityEditor(
+    IMetadataStore metadata,
+    CredentialStore credentials,
+    TimeProvider time,
+    ICommandCheck? check = null
+)
 {
     /// <summary>Converts policy ARNs to the form that <see cref="ChangeAccess"/> takes.</summary>
     public static ImmutableArray<(string Arn, string? Name)> Attachments(IEnumerable<string> arns) =>

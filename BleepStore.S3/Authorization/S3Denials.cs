@@ -24,7 +24,10 @@ internal sealed class S3Denials(AccessRules rules, IPrincipalPolicies principals
     }
 
     /// <summary>Returns true if a decision could depend on the tags of the object, which the caller must then load.</summary>
-    public async ValueTask<bool> TestsObjectTagsAsync(AuthorizationRequest check, CancellationToken cancellationToken) =>
+    public async ValueTask<bool> TestsObjectTagsAsync(
+        AuthorizationRequest check,
+        CancellationToken cancellationToken
+    ) =>
         (await ListPoliciesAsync(check, cancellationToken))
             .SelectMany(policy => policy.Statements)
             .SelectMany(statement => statement.Conditions)

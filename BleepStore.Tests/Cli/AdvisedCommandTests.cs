@@ -1,9 +1,6 @@
-using BleepStore.Admin.Status;
 using BleepStore.Api.CommandLine;
 using BleepStore.Cli;
 using BleepStore.Cli.Monitoring;
-using BleepStore.Configuration;
-using BleepStore.Configuration.Sources;
 
 namespace BleepStore.Tests.Cli;
 

@@ -50,7 +50,9 @@ internal static class BucketConflicts
         ];
 
         // A restart applies only the quota to another account's bucket.
-        return Array.Find(settings, each => each.IsUndone && (isOwn || each.Setting == BucketQuota.Configuration)).Setting;
+        return Array
+            .Find(settings, each => each.IsUndone && (isOwn || each.Setting == BucketQuota.Configuration))
+            .Setting;
 
         bool Undoes(Func<BucketRecord, object?> read) =>
             !Equals(read(after), read(before)) && !Equals(read(after), read(restarted));
@@ -69,7 +71,10 @@ internal static class BucketConflicts
             return declared.PublicRead == false && BucketValues.HasPublicRead(after);
         }
 
-        return !PolicyText.AreSame(policy, wanted is null ? null : Declaration.Expand(wanted, AccountNumber.Of(rootId)));
+        return !PolicyText.AreSame(
+            policy,
+            wanted is null ? null : Declaration.Expand(wanted, AccountNumber.Of(rootId))
+        );
     }
 
     private static string? PolicyOf(BucketRecord bucket) =>

@@ -146,7 +146,10 @@ internal sealed class BucketPlanner(
     )
     {
         var dropped = ledger.FindDropped(declared, bucket);
-        var removal = BucketSettings.None with { Configurations = dropped.ToImmutableDictionary(StringComparer.Ordinal) };
+        var removal = BucketSettings.None with
+        {
+            Configurations = dropped.ToImmutableDictionary(StringComparer.Ordinal),
+        };
         var reduced = removal.ApplyTo(bucket);
         var settings = await ResolvePolicyAsync(declared, reduced, cancellationToken);
         var removesRules = declared.RemovesReplication && ReplicationPlan.Of(bucket) is not null;

@@ -156,7 +156,9 @@ internal sealed class DeclarationGuard(
         }
 
         var subject = Subjects.Identity(RootId, key.Account, key.Kind, declared.Name);
-        var advice = declared.IsDisabled is null ? RevocationAdvice : " To end a user's access at once, disable the access key.";
+        var advice = declared.IsDisabled is null
+            ? RevocationAdvice
+            : " To end a user's access at once, disable the access key.";
         if (IdentityConflicts.Removes(command))
         {
             return new Conflict(subject, Setting: null, advice);

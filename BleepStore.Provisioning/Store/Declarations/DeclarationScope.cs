@@ -79,8 +79,7 @@ internal sealed class DeclarationScope(
     public IEnumerable<string> Accounts => _accounts.Prepend(rootId);
 
     /// <summary>The declared identities, with the entries of each user combined.</summary>
-    public Dictionary<IdentityKey, DeclaredIdentity> Identities { get; } =
-        ListIdentities(options, rootId);
+    public Dictionary<IdentityKey, DeclaredIdentity> Identities { get; } = ListIdentities(options, rootId);
 
     /// <summary>The subjects of the declared identities, accounts, keys and buckets.</summary>
     public IEnumerable<string> DeclaredSubjects =>

@@ -52,7 +52,9 @@ internal static class DeclaredBucketLedger
     private static string IdOf(BucketRecord bucket) => bucket.BucketId.ToString(CultureInfo.InvariantCulture);
 
     private static bool IsMarked(string? property, BucketRecord bucket) =>
-        property?.Split('\n') is [var id, .. var lines] && id == IdOf(bucket) && lines.Contains(Mark, StringComparer.Ordinal);
+        property?.Split('\n') is [var id, .. var lines]
+        && id == IdOf(bucket)
+        && lines.Contains(Mark, StringComparer.Ordinal);
 
     // The bucket is read again, because a new one has no ID until the plan has created it.
     private static async Task<bool> RecordAsync(

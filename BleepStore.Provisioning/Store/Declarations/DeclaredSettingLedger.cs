@@ -66,10 +66,13 @@ internal sealed class DeclaredSettingLedger(
             }
 
             var stored = bucket.Configurations[kind.Stored];
-            var rest = kind.Stored == BucketAccess.PolicyName ? PolicyText.KeepDenials(stored, PolicyKind.Bucket) : null;
+            var rest =
+                kind.Stored == BucketAccess.PolicyName ? PolicyText.KeepDenials(stored, PolicyKind.Bucket) : null;
             if (rest is not null)
             {
-                plan.Hints.Add($"The policy of bucket {bucket.Name} keeps its Deny statements. To remove them, declare 'policy: none'.");
+                plan.Hints.Add(
+                    $"The policy of bucket {bucket.Name} keeps its Deny statements. To remove them, declare 'policy: none'."
+                );
             }
 
             if (rest != stored)
@@ -97,7 +100,9 @@ internal sealed class DeclaredSettingLedger(
         plan.Add(Phase.Records, change: null, async token =>
         {
             // A new bucket has no ID until the plan has created it.
-            var stored = bucket is { BucketId: 0 } ? await scope.Metadata.FindBucketAsync(declared.Name, token) : bucket;
+            var stored = bucket is { BucketId: 0 }
+                ? await scope.Metadata.FindBucketAsync(declared.Name, token)
+                : bucket;
             var command = new UpdateProperty
             {
                 Time = scope.Time.GetUtcNow(),

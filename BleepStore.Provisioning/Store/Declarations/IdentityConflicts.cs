@@ -23,10 +23,18 @@ internal static class IdentityConflicts
     /// <summary>Returns true if no identity has the name afterward.</summary>
     public static bool Removes(object command) =>
         command is DeleteIdentity
-        || (command is RenameIdentity rename && IdentityRecord.KeyOf(rename.NewName) != IdentityRecord.KeyOf(rename.Name));
+        || (
+            command is RenameIdentity rename
+            && IdentityRecord.KeyOf(rename.NewName) != IdentityRecord.KeyOf(rename.Name)
+        );
 
     /// <summary>Returns the setting's name in the file, or null if a restart would keep the command's result.</summary>
-    public static string? FindSetting(DeclaredIdentity declared, IdentityRecord before, object command, string rootNumber)
+    public static string? FindSetting(
+        DeclaredIdentity declared,
+        IdentityRecord before,
+        object command,
+        string rootNumber
+    )
     {
         var after = command switch
         {
@@ -60,10 +68,8 @@ internal static class IdentityConflicts
             new("tags", Join(declared.Tags?.Select(Format)), record => Join(record.Tags.Select(Format))),
             new("client_ids", Join(declared.Provider?.ClientIds), record => Join(record.Provider?.ClientIds)),
             new("thumbprints", Join(declared.Provider?.Thumbprints), record => Join(record.Provider?.Thumbprints)),
-            new(
-                "max_session_duration",
-                declared.MaxSessionSeconds.ToString(CultureInfo.InvariantCulture),
-                record => record.MaxSessionSeconds.ToString(CultureInfo.InvariantCulture)
+            new("max_session_duration", declared.MaxSessionSeconds.ToString(CultureInfo.InvariantCulture), record =>
+                record.MaxSessionSeconds.ToString(CultureInfo.InvariantCulture)
             ),
         ];
         return values.Where(value => value.Declared is not null);
@@ -85,7 +91,9 @@ internal static class IdentityConflicts
 
         // A restart removes every undeclared policy whose name has the prefix.
         var reserved = after.InlinePolicies.Keys.Where(IsUnnamed);
-        foreach (var name in declared.InlinePolicies.Select(policy => policy.Key).Union(reserved, StringComparer.Ordinal))
+        foreach (
+            var name in declared.InlinePolicies.Select(policy => policy.Key).Union(reserved, StringComparer.Ordinal)
+        )
         {
             var document = declared.InlinePolicies.LastOrDefault(policy => policy.Key == name).Value;
             yield return new(

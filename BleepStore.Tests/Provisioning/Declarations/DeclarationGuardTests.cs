@@ -18,7 +18,10 @@ public sealed class DeclarationGuardTests : IAsyncDisposable
         auth:
           policies: [{name: read, document: {{{Read}}} }]
           groups: [{name: staff, attached_policies: [read], disabled: false}]
-          users: [{{{User("ann", $"groups: [staff], tags: {{team: a}}, inline_policies: [{{name: own, document: {Read} }}]")}}}]
+          users: [{{{User(
+            "ann",
+            $"groups: [staff], tags: {{team: a}}, inline_policies: [{{name: own, document: {Read} }}]"
+        )}}}]
           roles: [{name: app, trust_policy: {{{Trust}}} }]
         replication:
           targets: [{name: far, url: 'http://127.0.0.1:1', access_key: a, secret_key: secret-of-the-target}]
@@ -90,9 +93,7 @@ public sealed class DeclarationGuardTests : IAsyncDisposable
     public async Task Any_other_change_succeeds_and_outlasts_a_restart()
     {
         await _site.StartAsync(Store);
-        foreach (
-            var target in (string[])["/site?policy", "/site?lifecycle", "/site?versioning", "/source?replication"]
-        )
+        foreach (var target in (string[])["/site?policy", "/site?lifecycle", "/site?versioning", "/source?replication"])
         {
             var unchanged = await _site.Root.S3TextAsync("GET", target);
             (await _site.Server.SendAsync("PUT", target, unchanged)).Status.ShouldBeLessThan(300, target);
@@ -103,7 +104,14 @@ public sealed class DeclarationGuardTests : IAsyncDisposable
         (await _site.Server.SendAsync("PUT", "/site?publicAccessBlock", Block)).Status.ShouldBe(200);
         (await _site.Root.S3Async("DELETE", "/site?tagging")).Status.ShouldBe(204);
         (await _site.Server.SendAsync("PUT", "/copy?tagging", Tags)).Status.ShouldBe(204);
-        (await _site.Root.IamAsync("PutUserPolicy", ("UserName", "ann"), ("PolicyName", "own"), ("PolicyDocument", Read))).Ok();
+        (
+            await _site.Root.IamAsync(
+                "PutUserPolicy",
+                ("UserName", "ann"),
+                ("PolicyName", "own"),
+                ("PolicyDocument", Read)
+            )
+        ).Ok();
         string[] commands =
         [
             "group create extra",
@@ -142,7 +150,9 @@ public sealed class DeclarationGuardTests : IAsyncDisposable
     {
         await _site.StartAsync(Store);
 
-        await _site.ApplyAsync("server: {buckets: [{name: source, replication: none}, {name: more, public_read: true}]}");
+        await _site.ApplyAsync(
+            "server: {buckets: [{name: source, replication: none}, {name: more, public_read: true}]}"
+        );
 
         (await _site.Root.S3Async("GET", "/source?replication")).Status.ShouldBe(404);
         (await _site.Root.S3Async("DELETE", "/more?policy")).Status.ShouldBe(204);

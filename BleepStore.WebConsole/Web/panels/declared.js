@@ -8,11 +8,7 @@ export const declared = (kind, source) =>
     'section',
     { class: 'banner declared', 'aria-label': 'Declared' },
     icon('text'),
-    h(
-      'p',
-      {},
-      `This ${kind} is declared in ${source}. Change its declared settings there, and apply the change.`,
-    ),
+    h('p', {}, `This ${kind} is declared in ${source}. Change its declared settings there, and apply the change.`),
   );
 
 /** Returns the banner for a user, group, role or policy. Only the server's administrator may ask. */
