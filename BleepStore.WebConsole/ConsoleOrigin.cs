@@ -14,6 +14,7 @@ internal static class ConsoleOrigin
         context.Response.Headers.SetCookie =
             $"{CookieOf(context.Request)}; Path=/; Max-Age=31536000; HttpOnly; SameSite=Lax";
 
+    /// <summary>Returns true if the request was sent to the console's origin.</summary>
     /// <param name="configured">The value of <c>console.url</c>, or null.</param>
     public static bool Includes(HttpRequest request, Uri? configured)
     {

@@ -55,24 +55,26 @@ internal static class ExpectContinue
     /// <summary>Tracks whether the body was read. Kestrel sends the 100 response on the first read.</summary>
     private sealed class WatchedBody(Stream inner, PipeReader reader) : ReadOnlyStream
     {
+        private Stream _inner = inner;
+
         public bool WasRead { get; private set; }
 
         public WatchedBody MakeCancelable()
         {
-            inner = new CancelableBody(reader);
+            _inner = new CancelableBody(reader);
             return this;
         }
 
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
         {
             WasRead = true;
-            return inner.ReadAsync(buffer, cancellationToken);
+            return _inner.ReadAsync(buffer, cancellationToken);
         }
 
         public override int Read(Span<byte> buffer)
         {
             WasRead = true;
-            return inner.Read(buffer);
+            return _inner.Read(buffer);
         }
     }
 }
