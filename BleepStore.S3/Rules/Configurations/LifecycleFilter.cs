@@ -106,6 +106,7 @@ internal sealed record LifecycleFilter
         writer.End();
     }
 
+    // MinIO's clients omit the element of an empty tag value.
     private static LifecycleFilter Read(XmlNode node) =>
         new()
         {
@@ -114,7 +115,7 @@ internal sealed record LifecycleFilter
             [
                 .. node.All("Tag")
                     .Select(tag =>
-                        KeyValuePair.Create(tag.Allow("Key", "Value").RequiredText("Key"), tag.RequiredText("Value"))
+                        KeyValuePair.Create(tag.Allow("Key", "Value").RequiredText("Key"), tag.ChildText("Value") ?? "")
                     ),
             ],
             SizeGreaterThan = node.Number("ObjectSizeGreaterThan"),

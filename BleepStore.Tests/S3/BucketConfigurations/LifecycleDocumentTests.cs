@@ -23,7 +23,7 @@ public sealed class LifecycleDocumentTests(MemoryApiHost fixture) : IClassFixtur
         "MalformedXML"
     )]
     [InlineData(
-        "<Rule><Status>Enabled</Status><Filter><Tag><Key>a</Key></Tag></Filter>" + Days + "</Rule>",
+        "<Rule><Status>Enabled</Status><Filter><Tag><Value>a</Value></Tag></Filter>" + Days + "</Rule>",
         "MalformedXML"
     )]
     [InlineData("<Rule><Status>Enabled</Status><Filter/></Rule>", "InvalidRequest")]
@@ -252,6 +252,16 @@ public sealed class LifecycleDocumentTests(MemoryApiHost fixture) : IClassFixtur
                 Head + Days + "</Rule><TransitionDefaultMinimumObjectSize>x</TransitionDefaultMinimumObjectSize>"
             )
         ).ShouldRefuse(400, "MalformedXML");
+    }
+
+    [Fact]
+    public async Task A_tag_without_a_value_element_has_the_empty_value()
+    {
+        var bucket = await TestBucket.CreateAsync(fixture.Host);
+
+        await PutAsync(bucket, "<Rule><Status>Enabled</Status><Filter><Tag><Key>a</Key></Tag></Filter>" + Days + "</Rule>");
+
+        (await bucket.SendAsync("GET", null, "lifecycle", [])).Text.ShouldMatch("<Key>a</Key><Value( ?/>|></Value>)");
     }
 
     [Fact]
