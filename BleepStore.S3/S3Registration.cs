@@ -81,6 +81,7 @@ internal static class S3Registration
             provider.GetRequiredService<S3RequestParser>().Dialect.IgnoresPublicAcls
         ));
         services.AddSingleton<CopiedPolicies>();
+        services.AddSingleton<CopiedDenials>();
         services.AddSingleton<ImportedAccess>();
         services.AddSingleton<Authorizer>();
         services.AddSingleton<Reauthorizer>();

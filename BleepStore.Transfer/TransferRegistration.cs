@@ -66,6 +66,7 @@ internal static class TransferRegistration
         services.AddSingleton<BackupDamage>();
         services.AddSingleton<BackupJobs>();
         services.AddSingleton<RestoreKeys>();
+        services.AddSingleton<RestoreDestination>();
         services.AddSingleton<BucketRestore>();
         services.AddSingleton<BucketRestoreJobs>();
         services.AddSingleton<SourceVersions>();
@@ -87,6 +88,7 @@ internal static class TransferRegistration
             services.AddHostedService(provider => provider.GetRequiredService<HoldCondition>());
             services.AddHostedService<BackupSchedule>();
             services.AddHostedService<RemovalLogTrimmer>();
+            services.AddHostedService<RestoredBlockMigration>();
         }
 
         return services;

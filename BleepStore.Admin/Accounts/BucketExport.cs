@@ -8,6 +8,7 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations.Import;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Acl;
 using BleepStore.S3.Rules.Configurations;
@@ -18,13 +19,14 @@ namespace BleepStore.Admin.Accounts;
 /// <summary>Converts a bucket to an entry of <c>server.buckets</c>.</summary>
 internal static class BucketExport
 {
-    // The last three are bookkeeping.
+    // The last four are bookkeeping.
     private static readonly string[] Handled =
     [
         .. DeclaredDocument.All.Select(kind => kind.Stored),
         BucketQuota.Configuration,
         BucketCompression.Configuration,
         ObjectVersions.ImportConfiguration,
+        RestoredBlock.Configuration,
         FormerLifecycle.Configuration,
         SetBucketVersioning.MfaDeleteConfiguration,
     ];

@@ -9,6 +9,7 @@ using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Operations.Import;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Policies;
 
@@ -233,6 +234,7 @@ internal sealed class SiteInventory(
                     .Configurations.RemoveRange([
                         ReplicationPlan.Configuration,
                         ObjectVersions.ImportConfiguration,
+                        RestoredBlock.Configuration,
                         FormerLifecycle.Configuration,
                         BucketCompression.Configuration,
                     ])

@@ -28,6 +28,10 @@ internal sealed record RestoreRequest : BackupTargetRequest
 
     public bool Partial { get; init; }
 
+    /// <summary>Whether to restore data that becomes public or loses a Deny. Sent only if set.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool AcceptDifferences { get; init; }
+
     /// <summary>The maximum number of bytes per second, such as <c>50MiB</c>.</summary>
     public string? Rate { get; init; }
 
@@ -106,6 +110,7 @@ internal sealed class RestoreRoutes(BucketRestoreJobs jobs, BackupOptions option
             )
             {
                 RootKey = rootKey,
+                AcceptsDifferences = body.AcceptDifferences,
             };
             return await jobs.TryStartAsync(target, settings)
                 ? AdminResponse.Accepted(View())

@@ -34,6 +34,10 @@ internal sealed class RestoreOptions(CommandBuilder cli, TargetOptions shared)
     {
         Description = "Replace objects that have changed since the snapshot",
     };
+    private readonly Option<bool> _accept = new("--accept-differences")
+    {
+        Description = "Restore the bucket's objects even if they become public or lose a Deny",
+    };
     private readonly Option<bool> _partial = new("--partial")
     {
         Description = "If metadata files of the snapshot are damaged, restore the rest and list what is missing",
@@ -65,6 +69,7 @@ internal sealed class RestoreOptions(CommandBuilder cli, TargetOptions shared)
                 _prefix,
                 _toBucket,
                 _overwrite,
+                _accept,
                 shared.DryRun,
                 shared.Rate,
                 .. shared.S3,
@@ -115,7 +120,7 @@ internal sealed class RestoreOptions(CommandBuilder cli, TargetOptions shared)
                 (disk, index) => KeyValuePair.Create($"storage:disks:{index}", new SourcedValue(disk, _disks.Name))
             );
             arguments = arguments with { Flags = arguments.Flags.Concat(disks).ToDictionary() };
-            Option[] bucketOptions = [_prefix, _toBucket, _overwrite, shared.DryRun, shared.Url];
+            Option[] bucketOptions = [_prefix, _toBucket, _overwrite, _accept, shared.DryRun, shared.Url];
             return Array.Find(bucketOptions, option => parsed.GetResult(option) is { Implicit: false }) is { } misplaced
                 ? throw new ConfigurationException($"{misplaced.Name} requires --bucket.")
                 : await RestoreCommand.RunAsync(
@@ -149,6 +154,7 @@ internal sealed class RestoreOptions(CommandBuilder cli, TargetOptions shared)
             Snapshot = parsed.GetValue(_snapshot),
             ToBucket = parsed.GetValue(_toBucket),
             Overwrite = parsed.GetValue(_overwrite),
+            AcceptDifferences = parsed.GetValue(_accept),
             DryRun = parsed.GetValue(shared.DryRun),
             Partial = parsed.GetValue(_partial),
             RootKey = _rootKey.ReadText(parsed),

@@ -70,6 +70,12 @@ internal sealed class ImportCommand(CommandBuilder cli)
     {
         Description = "Also copy versions that were imported earlier and then deleted from this store",
     };
+    private readonly Option<string[]> _accepted = new("--accept-differences")
+    {
+        Description =
+            "Copy this bucket's data even if it becomes public, or loses a Deny, a lock or its KMS key. Repeat the option for each bucket",
+        HelpName = "BUCKET",
+    };
     private readonly Option<string?> _rate = RateOption.Create();
     private readonly Option<int?> _parallel = new("--parallel")
     {
@@ -93,6 +99,7 @@ internal sealed class ImportCommand(CommandBuilder cli)
                 _verify,
                 _delete,
                 _recopy,
+                _accepted,
                 _parallel,
                 _rate,
                 _json,
@@ -105,6 +112,7 @@ internal sealed class ImportCommand(CommandBuilder cli)
     {
         var bucket = ReadBucket(parsed);
         var settings = ReadOptions(parsed);
+        var accepted = parsed.GetValue(_accepted) ?? [];
         var rate = RateOption.Parse(parsed.GetValue(_rate));
         var verifies = parsed.GetValue(_verify);
         var server = await store.ResolveS3UrlAsync(cancellationToken);
@@ -151,7 +159,7 @@ internal sealed class ImportCommand(CommandBuilder cli)
         using var run = new ImportRun(source, target, settings, progress, cli.Time);
         try
         {
-            var buckets = bucket is null ? await run.ListBucketsAsync(signals.Stop) : [bucket];
+            var buckets = Accept(bucket is null ? await run.ListBucketsAsync(signals.Stop) : [bucket], accepted);
             var work = verifies ? run.VerifyAsync(buckets, signals.Stop) : run.ImportAsync(buckets, signals.Stop);
             while (
                 await Task.WhenAny(work, Task.Delay(ProgressInterval, signals.Stop)) != work
@@ -212,6 +220,24 @@ internal sealed class ImportCommand(CommandBuilder cli)
                 : $"import: {Describe(progress, settings.IsDryRun, verifies)}"
         );
         return progress[ImportCount.Failed] == 0 ? ExitCodes.Success : ExitCodes.Failure;
+    }
+
+    private static List<BucketMapping> Accept(List<BucketMapping> buckets, string[] accepted)
+    {
+        var names = buckets.SelectMany(bucket => new[] { bucket.Source, bucket.Target });
+        if (accepted.Except(names, StringComparer.Ordinal).FirstOrDefault() is { } unknown)
+        {
+            throw new ConfigurationException(
+                $"--accept-differences names {LogText.Escape(unknown)}, which is not a bucket of this import."
+            );
+        }
+
+        return buckets.ConvertAll(bucket =>
+            bucket with
+            {
+                AcceptsDifferences = accepted.Contains(bucket.Source) || accepted.Contains(bucket.Target),
+            }
+        );
     }
 
     private static bool IsSameServer(string source, Uri target) =>

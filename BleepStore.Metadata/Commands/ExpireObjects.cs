@@ -91,7 +91,7 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
     internal override CommandParts<ImmutableArray<WriteOutcome>>? Split(int rows) =>
         CommandParts.Of<Expiration, ImmutableArray<WriteOutcome>>(
             Expirations,
-            rows / (6 + ReplicationDestinations),
+            rows / (6 + ReplicationDestinations + (Expirations.Any(each => each.Version.ImportMark is not null) ? 2 : 0)),
             Event,
             (part, intent) => this with { Expirations = part, Event = intent },
             CommandParts.Concat
@@ -154,7 +154,7 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
                 var isAlone =
                     transaction.CountNewerVersions(BucketId, key, order: 0, limit: 2) == (current is null ? 1 : 0);
                 var outcome = isAlone
-                    ? Remove(transaction, newest, current)
+                    ? Remove(transaction, newest, current, newest)
                     : new WriteOutcome(WriteStatus.PreconditionFailed);
                 transaction.ReviewChange(bucket, key, outcome.IsDone ? current : null, after: null);
                 return outcome;
@@ -188,13 +188,15 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
             return new WriteOutcome(WriteStatus.PreconditionFailed);
         }
 
-        return Remove(transaction, version, current);
+        return Remove(transaction, version, current, newest!);
     }
 
     private WriteOutcome Delete(IMetadataTransaction transaction, BucketRecord bucket, ObjectRecord current)
     {
         if (bucket.Versioning != VersioningState.Unversioned)
         {
+            var needsRecord = current.ImportMark is not null && bucket.Versioning == VersioningState.Suspended;
+            var replaced = needsRecord && !current.IsNull ? transaction.FindVersion(BucketId, current.Key, ObjectRecord.NullVersion) : current;
             var marker = transaction.PutMarker(
                 bucket,
                 current.Key,
@@ -204,6 +206,11 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
                 MarkerTime ?? Time,
                 isExpiration: true
             );
+            if (needsRecord)
+            {
+                transaction.LogNullMarker(BucketId, marker, replaced, Time);
+            }
+
             transaction.EnqueueRemovalEvent(Event, Bucket, marker, marker.Order, isNewMarker: true);
             return new WriteOutcome(
                 WriteStatus.Done,
@@ -214,19 +221,20 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
             );
         }
 
-        return Remove(transaction, current, current) with
+        return Remove(transaction, current, current, newest: current) with
         {
             VersionId = null,
         };
     }
 
-    private WriteOutcome Remove(IMetadataTransaction transaction, ObjectRecord version, ObjectRecord? current)
+    private WriteOutcome Remove(IMetadataTransaction transaction, ObjectRecord version, ObjectRecord? current, ObjectRecord newest)
     {
         if (!transaction.TryRemove(BucketId, version, current, Time, bypassesGovernance: false))
         {
             return new WriteOutcome(WriteStatus.ObjectLocked);
         }
 
+        transaction.LogExpiry(BucketId, version, newest, Time);
         var order = transaction.NextOrder(Time);
         transaction.EnqueueRemovalEvent(Event, Bucket, version, order, isNewMarker: false);
         return new WriteOutcome(WriteStatus.Done, order, version.VersionId, IsDeleteMarker: version.IsDeleteMarker);

@@ -159,6 +159,7 @@ internal sealed record RestoreVersion : MetadataCommand<WriteOutcome>
         }
 
         transaction.AddToCounters(Bucket.BucketId, objects, Version.Size);
+        transaction.ForgetExpiry(Bucket.BucketId, Version);
         var version = transaction.ReplicateNew(bucket, Version, Time, mayExist: true);
         if (isLatest)
         {

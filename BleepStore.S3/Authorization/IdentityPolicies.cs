@@ -77,6 +77,28 @@ internal sealed partial class IdentityPolicies(
         };
     }
 
+    /// <summary>Returns the policies of a user or role, and those of its groups.</summary>
+    public static async Task<ImmutableArray<PolicyDocument>> ListAsync(
+        IMetadataStore metadata,
+        IdentityRecord identity,
+        CancellationToken cancellationToken
+    )
+    {
+        var loader = new Loader(metadata, identity.AccountId);
+        var policies = ImmutableArray.CreateBuilder<PolicyDocument>();
+        var principal = await loader.FindAsync(identity.Kind, identity.Name, cancellationToken) ?? identity;
+        await AddAsync(loader, policies, principal, cancellationToken);
+        foreach (var name in principal.Groups)
+        {
+            if (await loader.FindAsync(IdentityKind.Group, name, cancellationToken) is { } group)
+            {
+                await AddAsync(loader, policies, group, cancellationToken);
+            }
+        }
+
+        return policies.DrainToImmutable();
+    }
+
     /// <summary>Returns whether joining a group could take a permission away.</summary>
     public static async Task<bool> CanDenyAsync(
         IMetadataStore metadata,

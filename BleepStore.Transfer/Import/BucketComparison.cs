@@ -18,7 +18,8 @@ internal sealed class BucketComparison(
     RemoteBucket source,
     RemoteBucket target,
     RemoteSettings settings,
-    ImportReview review
+    ImportReview review,
+    AnonymousProbe probe
 )
 {
     public const string NotCompared = "not compared";
@@ -39,8 +40,10 @@ internal sealed class BucketComparison(
         var bucket = new TargetBucket(run.Target, mapping.Target);
         var server = await bucket.DescribeTargetAsync(cancellationToken);
         var settings = await RemoteSettings.ReadAsync(source, mapping.Target, server, cancellationToken);
+        var probe = new AnonymousProbe(run, mapping, source, settings);
+        await probe.AdjustSettingsAsync(cancellationToken);
         var review = ImportReview.Create(settings, bucket, server, run.Time.GetUtcNow());
-        var comparison = new BucketComparison(run, source, target, settings, review);
+        var comparison = new BucketComparison(run, source, target, settings, review, probe);
         comparison.Compare(settings, await RemoteSettings.ReadAsync(target, mapping.Target, server, cancellationToken));
         run.NoteSource(source);
         var keys = KeyJoin.JoinAsync(
@@ -51,8 +54,8 @@ internal sealed class BucketComparison(
             cancellationToken
         );
         await run.ForEachKeyAsync(keys, pair => comparison.CompareAsync(pair, cancellationToken), cancellationToken);
-        review.Report(run.Progress, mapping.Source, "different");
-        comparison._hiddenLocks.Report(run.Progress);
+        review.Report(run.Progress, mapping, "different");
+        comparison._hiddenLocks.Report(run.Progress, mapping.AcceptsDifferences);
     }
 
     private static LifecycleConfiguration? FindRules(RemoteSettings settings)
@@ -199,8 +202,9 @@ internal sealed class BucketComparison(
         {
             await _hiddenLocks.DetectAsync(entry.Version, original.Record.Lock, cancellationToken);
             run.Progress.Add(ImportCount.Compared);
-            review.Add(original.Record, imported.Record, copy.IsLatest);
-            original = original with { Record = original.Record with { Acl = AsShown(original.Record.Acl) } };
+            var effective = await probe.AdjustAsync(entry.Version, original.Record, cancellationToken);
+            review.Add(effective, imported.Record, copy.IsLatest);
+            original = original with { Record = effective with { Acl = AsShown(effective.Acl) } };
             run.Progress.Add(ImportCount.Bytes, entry.Version.Size);
             if (ListDifferences(original, imported).ToList() is [_, ..] names)
             {

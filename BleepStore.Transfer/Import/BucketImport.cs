@@ -4,11 +4,7 @@ using BleepStore.Transfer.Remote;
 
 namespace BleepStore.Transfer.Import;
 
-/// <summary>
-/// Imports one bucket in three stages: it applies the bucket settings that protect data, copies the versions of each object key, and then
-/// applies the lifecycle rules, access logging and quota. Every individual write is atomic and can be repeated, so the import can be
-/// stopped at any point.
-/// </summary>
+/// <summary>Copies the versions of one bucket, key by key. Every write is atomic and can be repeated, so the import can be stopped at any point.</summary>
 internal sealed class BucketImport(
     ImportRun run,
     BucketMapping mapping,
@@ -16,20 +12,15 @@ internal sealed class BucketImport(
     TargetBucket target,
     SettingsResponse bucket,
     ImportReview review,
-    HiddenLocks hiddenLocks,
+    ImportGate gate,
+    AnonymousProbe probe,
+    LocalExpirations expirations,
     CopiedLocks locks
 )
 {
     private const string WouldHide =
         "It was deleted at the source, but its removal would hide the source's current version behind a kept one. "
         + "In the target, delete the key's versions that the source lacks by their IDs, then run the import again.";
-
-    private static readonly string[] LateSettings =
-    [
-        ImportedSetting.Lifecycle,
-        ImportedSetting.Logging,
-        ImportedSetting.Quota,
-    ];
 
     private readonly ImportMark _origin = ImportMark.ForSource(run.Source.Address, mapping.Source);
     private readonly VersionCopier _copier = new(
@@ -40,7 +31,8 @@ internal sealed class BucketImport(
         version => ReportUnverified(run.Progress, mapping.Source, version)
     )
     {
-        HiddenLocks = hiddenLocks,
+        Gate = gate,
+        Probe = probe,
         OnRetention = version =>
             locks.Add(version.Lock, bucket.HasDefaultRetention && !version.IsDeleteMarker, run.Time.GetUtcNow()),
     };
@@ -49,178 +41,16 @@ internal sealed class BucketImport(
     private bool _isIncomplete;
     private bool _hasUnconfirmedDeletions;
 
-    /// <summary>Copies the bucket. Returns a callback that applies the lifecycle rules, access logging and quota.</summary>
-    public static async Task<Func<Task>> RunAsync(
-        ImportRun run,
-        BucketMapping mapping,
-        CancellationToken cancellationToken
-    )
-    {
-        // Write nothing to the target before verifying that the source can be read.
-        var source = await RemoteBucket.OpenAsync(run.Source, mapping.Source, mapping.Prefix, cancellationToken);
-        var target = new TargetBucket(run.Target, mapping.Target);
-        var server = await target.DescribeTargetAsync(cancellationToken);
-        var settings = await RemoteSettings.ReadAsync(source, mapping.Target, server, cancellationToken);
-        run.NoteSource(source);
-        source.DecodesMetadata = !(source.IsMinio && server.IsMinioMode);
-        await CheckPermissionsAsync(run, source, settings, mapping.Prefix, cancellationToken);
-        settings.Losses.ForEach(loss => run.Progress.NotPreserved(Subject(loss.Title), loss.Reason));
-        settings.Translations.ForEach(translation =>
-            run.Progress.Report(null, "translated", Subject(translation.Title), translation.Change)
-        );
-        settings.Unchecked.ForEach(item => run.Progress.Report(null, "not checked", Subject(item.Title), item.Reason));
-        if (settings.Access is { IsCompressed: true } && server.Access is not { IsCompressed: true })
-        {
-            var advice =
-                $"The copies are not compressed. To compress them, run 'bleepstore bucket compression {mapping.Target} on'.";
-            run.Progress.Report(null, "note", Subject("compression"), advice);
-        }
+    /// <summary>Whether a version could not be copied or updated.</summary>
+    public bool IsIncomplete => _isIncomplete;
 
-        var scope = ImportMark.Digest(run.Source.Address, mapping.Source, mapping.Prefix);
-        var applied = await ApplyAsync(ListEarlySettings(settings, server), checkpoint: null);
-        var review = ImportReview.Create(settings, target, applied, run.Time.GetUtcNow());
-        var locks = new CopiedLocks(run.Options.IsDryRun);
-        var import = new BucketImport(
-            run,
-            mapping,
-            source,
-            target,
-            applied,
-            review,
-            new HiddenLocks(source, settings),
-            locks
-        );
-        try
-        {
-            await import.CopyAsync(cancellationToken);
-        }
-        finally
-        {
-            review.Report(run.Progress, mapping.Source, "not preserved");
-            import.ReportLocks();
-        }
+    /// <summary>
+    /// Returns the checkpoint that tells later runs which versions were imported. Returns null if this run cannot tell why the target lacks a
+    /// version: a user may have deleted it, or it may never have been imported. Later runs must not take such a version for imported.
+    /// </summary>
+    public ImportCheckpoint? FindCheckpoint(string scope) => _hasUnconfirmedDeletions ? null : _ledger.ToCheckpoint(scope);
 
-        // A checkpoint tells later runs which versions were imported. Sometimes this run cannot tell why the target lacks a version: a user
-        // may have deleted it, or it may never have been imported. Save no checkpoint in that case. Otherwise, later runs would treat the
-        // version as imported and report success without copying it.
-        await ApplyAsync([], import._hasUnconfirmedDeletions ? null : import._ledger.ToCheckpoint(scope));
-        return async () =>
-        {
-            var late = LateSettings.Where(settings.Documents.ContainsKey).ToList();
-            if (!late.Contains(ImportedSetting.Quota) && applied.Access is { AwaitsDefaultQuota: true })
-            {
-                // Without a quota of the source, a new bucket gets the server's default.
-                settings.Documents[ImportedSetting.Quota] = null;
-                late.Add(ImportedSetting.Quota);
-            }
-
-            if (import._isIncomplete && settings.Documents.GetValueOrDefault(ImportedSetting.Lifecycle) is not null)
-            {
-                late.Remove(ImportedSetting.Lifecycle);
-                run.Progress.NotPreserved(
-                    Subject("lifecycle rules"),
-                    "Some versions were not copied or updated, so the rules were not applied. Fix those errors and run the import again."
-                );
-            }
-
-            await ApplyAsync(late, checkpoint: null);
-        };
-
-        string Subject(string title) => $"bucket {mapping.Source}: {title}";
-
-        async Task<SettingsResponse> ApplyAsync(IEnumerable<string> names, ImportCheckpoint? checkpoint)
-        {
-            var documents = names.ToDictionary(name => name, name => settings.Documents[name], StringComparer.Ordinal);
-            var request = new SettingsRequest(
-                ImportMark.Digest(run.Source.Address, mapping.Source),
-                documents,
-                settings.IsRestricted,
-                run.Options.IsDryRun,
-                scope,
-                checkpoint,
-                mapping.IsTargetNamed
-            )
-            {
-                PrincipalIds = settings.Access?.FindPrincipalIds(),
-            };
-            var response = await target.ApplyAsync(request, cancellationToken);
-            foreach (var result in response.Results)
-            {
-                var subject = Subject(ImportedSetting.Get(result.Name).Title);
-                if (result.IsLost)
-                {
-                    run.Progress.Report(ImportCount.Failed, "not preserved", subject, result.Reason);
-                }
-                else
-                {
-                    run.Progress.Report(null, "kept", subject, result.Reason);
-                }
-            }
-
-            return response;
-        }
-    }
-
-    // Check permissions up front. If the credentials cannot read tags or Object Lock settings, S3 silently omits them from its responses.
-    private static async Task CheckPermissionsAsync(
-        ImportRun run,
-        RemoteBucket source,
-        RemoteSettings settings,
-        string prefix,
-        CancellationToken cancellationToken
-    )
-    {
-        var versions = source.Samples.FindAll(version => !version.IsDeleteMarker);
-        if (versions.Count == 0 && source.Samples.Count > 0)
-        {
-            versions = await source
-                .Listing.ListAsync(prefix, RemoteListing.PageSize, cancellationToken)
-                .Where(version => !version.IsDeleteMarker)
-                .Take(1)
-                .ToListAsync(cancellationToken);
-        }
-
-        if (settings.MayHaveLocks && source.Listing.HasVersions)
-        {
-            var mayReadLocks = await MayReadAsync("retention") && await MayReadAsync("legal-hold");
-            if (!mayReadLocks)
-            {
-                throw new InvalidDataException(
-                    "The credentials cannot read Object Lock settings, so the copies would be unprotected. "
-                        + "Grant s3:GetObjectRetention and s3:GetObjectLegalHold."
-                );
-            }
-        }
-
-        if (!await MayReadAsync("tagging"))
-        {
-            throw new InvalidDataException(
-                "The credentials cannot read object tags. Grant s3:GetObjectTagging and s3:GetObjectVersionTagging."
-            );
-        }
-
-        if (source.HasAcls && !await MayReadAsync("acl"))
-        {
-            source.HasAcls = false;
-            run.Progress.NotPreserved(
-                $"bucket {source.Name}: object ACLs",
-                "The credentials cannot read object ACLs, so all copies are private. Grant s3:GetObjectAcl and s3:GetObjectVersionAcl."
-            );
-        }
-
-        // The permission counts as granted if the request succeeds for any sampled version. If the source denies access to another version,
-        // the error is reported when that version is copied.
-        async Task<bool> MayReadAsync(string subresource) =>
-            versions.Count == 0
-            || await versions
-                .ToAsyncEnumerable()
-                .AnyAsync(
-                    async (version, token) => await source.MayReadAsync(version, subresource, token),
-                    cancellationToken
-                );
-    }
-
-    private async Task CopyAsync(CancellationToken cancellationToken)
+    public async Task CopyAsync(CancellationToken cancellationToken)
     {
         await run.ForEachKeyAsync(
             PlanAsync(cancellationToken),
@@ -243,39 +73,25 @@ internal sealed class BucketImport(
         );
     }
 
-    private static List<string> ListEarlySettings(RemoteSettings settings, SettingsResponse server)
-    {
-        var early = settings.Documents.Keys.Except(LateSettings, StringComparer.Ordinal).ToList();
-
-        // An imported quota that the source has raised since must not keep the new data out.
-        if (
-            settings.Documents.ContainsKey(ImportedSetting.Quota)
-            && server.Access?.ImportedSettings.Contains(ImportedSetting.Quota) == true
-        )
-        {
-            early.Add(ImportedSetting.Quota);
-        }
-
-        return early;
-    }
-
-    private void ReportLocks()
-    {
-        hiddenLocks.Report(_progress);
-        locks.Describe().ForEach(text => _progress.Report(count: null, "warning", $"bucket {mapping.Target}", text));
-    }
-
     private async Task RevisitAsync(KeyPlan plan, bool isConfirmed, bool recopies, CancellationToken cancellationToken)
     {
+        await expirations.ClassifyAsync(plan, _ledger, cancellationToken);
+
         // A dry run has not made the copies of its first pass.
         var isComplete = plan.Versions.All(version =>
-            version.State == VersionState.Present
+            version.State is VersionState.Present or VersionState.Expired
             || IsSkipped(version)
             || (version.State == VersionState.Missing && run.Options.IsDryRun)
         );
-        foreach (var version in plan.Versions.Where(IsSkipped))
+        foreach (var version in plan.Versions)
         {
-            isComplete &= await TryCopySkippedAsync(version, isConfirmed, recopies, cancellationToken);
+            if (!IsSkipped(version))
+            {
+                version.IsCopied = run.Options.IsDryRun && version.State == VersionState.Missing;
+                continue;
+            }
+
+            isComplete &= await TryCopySkippedAsync(plan, version, isConfirmed, recopies, cancellationToken);
         }
 
         foreach (var stored in DefersDeletions(plan) ? plan.Unlisted : [])
@@ -285,6 +101,7 @@ internal sealed class BucketImport(
     }
 
     private async Task<bool> TryCopySkippedAsync(
+        KeyPlan plan,
         VersionPlan version,
         bool isConfirmed,
         bool recopies,
@@ -312,7 +129,7 @@ internal sealed class BucketImport(
             return false;
         }
 
-        var isCopied = await TryCopyAsync(version, cancellationToken);
+        var isCopied = await TryCopyAsync(plan, version, cancellationToken);
         if (!isCopied)
         {
             _ledger.MarkFailed(version.Source);
@@ -341,10 +158,11 @@ internal sealed class BucketImport(
     // The newest version is copied first, so that an interrupted run never leaves an older one as the current object.
     private async Task ApplyPlanAsync(KeyPlan plan, CancellationToken cancellationToken)
     {
+        await expirations.ClassifyAsync(plan, _ledger, cancellationToken);
         var isComplete = true;
         foreach (var version in plan.Versions)
         {
-            var isAccounted = await ApplyVersionAsync(version, cancellationToken);
+            var isAccounted = await ApplyVersionAsync(plan, version, cancellationToken);
             _ledger.Add(version, isFailed: !isAccounted);
             isComplete &= isAccounted && !IsSkipped(version);
         }
@@ -354,18 +172,45 @@ internal sealed class BucketImport(
         {
             await ApplyDeletionAsync(plan, stored, isComplete, isDeferred, cancellationToken);
         }
+
+        await RevealAsync(plan, cancellationToken);
+    }
+
+    private async Task RevealAsync(KeyPlan plan, CancellationToken cancellationToken)
+    {
+        if (plan.Versions is not [var served, ..] || !(served.State == VersionState.Present || served.IsCopied) || served.IsWithheld)
+        {
+            return;
+        }
+
+        try
+        {
+            if (await expirations.RevealAsync(plan, gate, cancellationToken))
+            {
+                var reason = "A lifecycle rule had expired the copy, but the source still serves it, and it is no longer due.";
+                _progress.Report(count: null, "unexpired", Subject(served.Source), reason);
+            }
+        }
+        catch (Exception e) when (RemoteFailures.IsFailure(e, cancellationToken))
+        {
+            _progress.NotPreserved(Subject(served.Source), $"The copy may have expired here. {RemoteFailures.Describe(e)}");
+        }
     }
 
     /// <summary>
     /// Imports one version. Returns true if the target has the version afterward. Also returns true if a user appears to have deleted or
     /// overwritten an earlier copy in the target.
     /// </summary>
-    private async Task<bool> ApplyVersionAsync(VersionPlan version, CancellationToken cancellationToken)
+    private async Task<bool> ApplyVersionAsync(KeyPlan plan, VersionPlan version, CancellationToken cancellationToken)
     {
         switch (version.State)
         {
             case VersionState.Present:
+                plan.Admit(version);
                 await RefreshAsync(version, cancellationToken);
+                return true;
+            case VersionState.Expired:
+                _progress.Add(ImportCount.Expired);
                 return true;
             case VersionState.Missing when IsSkipped(version):
                 _ledger.HasSkipped = true;
@@ -386,7 +231,7 @@ internal sealed class BucketImport(
                 );
                 return false;
             default:
-                return await TryCopyAsync(version, cancellationToken);
+                return await TryCopyAsync(plan, version, cancellationToken);
         }
     }
 
@@ -394,15 +239,22 @@ internal sealed class BucketImport(
     /// Returns true if the first pass should skip a version that the target lacks, because a user may have deleted it from the target.
     /// </summary>
     private bool IsSkipped(VersionPlan version) =>
-        version.State == VersionState.Missing && _ledger.Covers(version.Source) && !run.Options.RecopiesDeleted;
+        version is { State: VersionState.Missing, IsRevived: false } && _ledger.Covers(version.Source) && !run.Options.RecopiesDeleted;
 
-    private async Task<bool> TryCopyAsync(VersionPlan version, CancellationToken cancellationToken)
+    private async Task<bool> TryCopyAsync(KeyPlan plan, VersionPlan version, CancellationToken cancellationToken)
     {
+        if (!plan.Admit(version))
+        {
+            _progress.NotCopied(Subject(version.Source), "It would become current in place of a newer version that was not copied.");
+            return false;
+        }
+
         try
         {
             var losses = run.Options.IsDryRun
                 ? await ForecastAsync(version, cancellationToken)
                 : await _copier.CopyAsync(version, cancellationToken);
+            version.IsCopied = true;
             await CountAsync(version, ImportCount.Copied, losses, cancellationToken);
             return true;
         }
@@ -417,6 +269,7 @@ internal sealed class BucketImport(
     private async Task<List<string>> ForecastAsync(VersionPlan version, CancellationToken cancellationToken)
     {
         var (request, losses) = await _copier.DescribeAsync(version, cancellationToken);
+        await gate.RequireSafeCopyAsync(version, cancellationToken);
         run.Space.Add(request.Version, bucket);
         _copier.OnRetention(request.Version);
         return losses;
@@ -427,6 +280,7 @@ internal sealed class BucketImport(
         try
         {
             var (result, losses) = await _copier.RefreshAsync(version, run.Options.IsDryRun, cancellationToken);
+            version.IsUpdated = result != ImportCount.Present;
             await CountAsync(version, result, losses, cancellationToken);
         }
         catch (Exception e) when (RemoteFailures.IsFailure(e, cancellationToken))
@@ -526,10 +380,10 @@ internal sealed class BucketImport(
     {
         var predicted = await review.AddAsync(version, isCopied: result == ImportCount.Copied, cancellationToken);
         losses.AddRange(run.Options.IsDryRun ? predicted : []);
-
         _progress.Add(result);
         _progress.Add(ImportCount.Bytes, result == ImportCount.Copied ? version.Source.Size : 0);
         losses.ForEach(loss => _progress.NotPreserved(Subject(version.Source), loss));
+        gate.ReportKey(version, Subject(version.Source));
     }
 
     // The ETag of an encrypted object is never a digest. Only count those objects, so that an encrypted bucket does not flood the output.

@@ -36,13 +36,13 @@ internal sealed class HiddenLocks(RemoteBucket source, RemoteSettings settings)
             !await source.MayReadAsync(version, subresource, cancellationToken);
     }
 
-    public void Report(ImportProgress progress)
+    public void Report(ImportProgress progress, bool isAccepted)
     {
         if (_count > 0)
         {
-            progress.Report(
-                count: null,
-                "warning",
+            progress.ReportDifference(
+                isAccepted,
+                BucketComparison.NotCompared,
                 $"bucket {source.Name}",
                 $"The credentials cannot read the locks of {Plural.PlainCount(_count, "version")}, such as {_example}, so their copies may lack "
                     + "a retention or legal hold. Grant s3:GetObjectRetention and s3:GetObjectLegalHold on every key, and run the import again."

@@ -21,7 +21,7 @@ internal enum ImportCount
     /// <summary>Copied versions whose data could not be compared with an ETag or checksum.</summary>
     Unverified,
 
-    /// <summary>Versions that only one side has, because the source's lifecycle rules made them due for deletion.</summary>
+    /// <summary>Versions that only one side has, because lifecycle rules made them due for deletion.</summary>
     Expired,
 
     /// <summary>Problems of any kind. If this count is not zero, the command fails.</summary>
@@ -50,6 +50,10 @@ internal sealed class ImportProgress(TextWriter writer)
     /// <summary>Reports an object property or bucket setting that could not be copied from the source.</summary>
     public void NotPreserved(string subject, string reason) =>
         Report(ImportCount.Failed, "not preserved", subject, reason);
+
+    /// <summary>Reports weaker protection, which fails the command unless the operator has accepted it.</summary>
+    public void ReportDifference(bool isAccepted, string kind, string subject, string reason) =>
+        Report(isAccepted ? null : ImportCount.Failed, isAccepted ? "accepted" : kind, subject, reason);
 
     /// <summary>Prints a finding, and counts it unless <paramref name="count"/> is null.</summary>
     public void Report(ImportCount? count, string kind, string subject, string reason)

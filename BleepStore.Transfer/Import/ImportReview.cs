@@ -3,8 +3,6 @@ using BleepStore.Metadata.Records;
 using BleepStore.S3.Operations.Import;
 using BleepStore.S3.Rules.Acl;
 using BleepStore.S3.Rules.Copies;
-using BleepStore.S3.Rules.Policies;
-using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Transfer.Import;
 
@@ -24,7 +22,7 @@ internal sealed class ImportReview
     {
         _target = target;
         _destination = access.ToScope(target.Name);
-        _review = new AccessReview(ReadScope(source, target.Name), _destination, access.Principals, now);
+        _review = new AccessReview(source.ToScope(target.Name), _destination, access.Principals, now);
         _hasPolicy = source.Documents.GetValueOrDefault(ImportedSetting.Policy) is not null;
     }
 
@@ -56,6 +54,14 @@ internal sealed class ImportReview
         return losses.ConvertAll(change => change.Message);
     }
 
+    /// <summary>Returns what the public could do only with the copy of a version that the copier has read.</summary>
+    public async Task<List<string>> ListExposuresAsync(VersionPlan plan, bool isCopied, CancellationToken cancellationToken)
+    {
+        var original = plan.Original!;
+        var copy = await PredictAsync(plan, original, isCopied, cancellationToken);
+        return _review.ListExposures(original, copy.Acl, plan.Source.IsLatest, becomesCurrent: !plan.HasNewerCopy);
+    }
+
     /// <summary>Reviews a version that a verification has read from both servers.</summary>
     public void Add(ObjectRecord original, ObjectRecord copy, bool isCurrent)
     {
@@ -76,7 +82,7 @@ internal sealed class ImportReview
 
     /// <summary>Prints the findings.</summary>
     /// <param name="failure">The label of a finding that fails the command.</param>
-    public void Report(ImportProgress progress, string bucket, string failure)
+    public void Report(ImportProgress progress, BucketMapping bucket, string failure)
     {
         foreach (var finding in _review.ListFindings())
         {
@@ -87,41 +93,16 @@ internal sealed class ImportReview
                 AccessFindingKind.AclChanged => true,
                 _ => false,
             };
-            var subject = $"bucket {bucket}: access";
+            var subject = $"bucket {bucket.Source}: access";
             if (isFailure)
             {
-                progress.Report(ImportCount.Failed, failure, subject, finding.Message);
+                var isAcceptable = finding.Kind is AccessFindingKind.Exposed or AccessFindingKind.DenyUnmatched;
+                progress.ReportDifference(isAcceptable && bucket.AcceptsDifferences, failure, subject, finding.Message);
             }
             else
             {
                 progress.Report(count: null, "note", subject, finding.Message);
             }
-        }
-    }
-
-    private static AccessScope ReadScope(RemoteSettings source, string name)
-    {
-        var bucket = ImportedAcl.CreateBucket(name);
-        foreach (var setting in DescribedBucket.Deciding.Select(ImportedSetting.Get))
-        {
-            bucket = WithSetting(bucket, setting, source.Documents.GetValueOrDefault(setting.Name));
-        }
-
-        return new AccessScope(bucket, source.Access?.IgnoresPublicAcls == true);
-    }
-
-    private static BucketRecord WithSetting(BucketRecord bucket, ImportedSetting setting, string? document)
-    {
-        try
-        {
-            var changed = document is null ? bucket : setting.Write(bucket, setting.Normalize(document));
-            _ = BucketAccess.ForBucket(changed);
-            return changed;
-        }
-        catch (Exception e) when (e is S3Exception or PolicyException)
-        {
-            // The target rejects such a setting too, which the run reports.
-            return bucket;
         }
     }
 

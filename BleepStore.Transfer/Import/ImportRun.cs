@@ -6,7 +6,14 @@ namespace BleepStore.Transfer.Import;
 
 /// <summary>Maps a source bucket, or a prefix in it, to a target bucket.</summary>
 /// <param name="IsTargetNamed">Whether the operator chose the target with <c>--to</c>.</param>
-internal sealed record BucketMapping(string Source, string Prefix, string Target, bool IsTargetNamed = false);
+internal sealed record BucketMapping(string Source, string Prefix, string Target, bool IsTargetNamed = false)
+{
+    /// <summary>Whether to copy data that the target protects less than the source.</summary>
+    public bool AcceptsDifferences { get; init; }
+
+    /// <summary>The sentence that tells the operator how to accept a difference.</summary>
+    public string AcceptAdvice => $"To accept that, pass --accept-differences {Source}.";
+}
 
 /// <summary>The options of an import.</summary>
 /// <param name="Deletes">Whether to remove imported versions that were deleted at the source.</param>
@@ -206,7 +213,7 @@ internal sealed class ImportRun(
         await ForEachBucketAsync(
             buckets,
             "not copied",
-            async bucket => copied[bucket] = await BucketImport.RunAsync(this, bucket, cancellationToken),
+            async bucket => copied[bucket] = await ImportStages.RunAsync(this, bucket, cancellationToken),
             cancellationToken
         );
 

@@ -23,6 +23,9 @@ internal enum VersionState
 
     /// <summary>The target has different data under the same version ID, and that data was not imported from this source.</summary>
     Occupied,
+
+    /// <summary>A lifecycle rule of the target has removed the copy, and no client needs it. Only <see cref="LocalExpirations"/> sets this.</summary>
+    Expired,
 }
 
 /// <summary>The plan for one source version.</summary>
@@ -39,6 +42,24 @@ internal sealed record VersionPlan(
 {
     /// <summary>The source's version with its tags and ACL, once the copier has read them.</summary>
     public ObjectRecord? Original { get; set; }
+
+    /// <summary>The version's KMS key if the target lacks it, once the copier has read the version.</summary>
+    public string? MissingKeyId { get; set; }
+
+    /// <summary>Whether a lifecycle rule of the target removed an earlier copy, which must return.</summary>
+    public bool IsRevived { get; init; }
+
+    /// <summary>Whether this run has copied the version, or would in a real run.</summary>
+    public bool IsCopied { get; set; }
+
+    /// <summary>Whether this run has changed a copy that was present.</summary>
+    public bool IsUpdated { get; set; }
+
+    /// <summary>Whether the <see cref="ImportGate"/> has rejected the version.</summary>
+    public bool IsWithheld { get; set; }
+
+    /// <summary>Whether the target has a newer version of the source. Set by <see cref="KeyPlan.Admit"/>.</summary>
+    public bool HasNewerCopy { get; set; }
 }
 
 /// <summary>Decides what to do with one object key, using only the listings of the source and the target.</summary>
@@ -47,14 +68,14 @@ internal sealed record VersionPlan(
 /// listing.</param>
 internal sealed record KeyPlan(List<VersionPlan> Versions, List<StoredVersion> Unlisted)
 {
-    // Versions with the same timestamp get order values this far apart, so that other versions can be inserted between them later.
-    private const long Gap = 16;
-
     /// <summary>
     /// The order of the kept version that would decide what clients read once <see cref="Unlisted"/> is removed, although the source
     /// serves an object. Null if there is none.
     /// </summary>
     public long? HidingOrder { get; private init; }
+
+    /// <summary>The key's versions in the target when it was listed, newest first.</summary>
+    public List<StoredVersion> Target { get; private init; } = [];
 
     /// <summary>
     /// Plans the import of one object key. Imported versions keep the order that they have at the source. Versions that clients wrote
@@ -75,8 +96,7 @@ internal sealed record KeyPlan(List<VersionPlan> Versions, List<StoredVersion> U
             .Select(source => Match(source, unmatched.Remove(source.VersionId, out var stored) ? stored : null, origin))
             .ToList();
         AdoptEarlierCopies(plans, unmatched);
-        var floor = FindFloor(plans, unmatched.Values);
-        AssignOrders(plans, [.. pair.Target.Select(stored => stored.Order)], now.UtcTicks, clockLead.Ticks, floor);
+        new VersionPlacement(pair.Target, [.. unmatched.Values], now, clockLead).Assign(plans);
         if (plans is [var newest, ..] && pair.Target.All(stored => stored.Order <= newest.Order))
         {
             plans[0] = newest with { IsCurrent = true };
@@ -86,7 +106,15 @@ internal sealed record KeyPlan(List<VersionPlan> Versions, List<StoredVersion> U
             .Values.Where(stored => ImportMark.Parse(stored.Mark)?.Bucket == origin.Bucket)
             .OrderBy(stored => stored.Order)
             .ToList();
-        return new KeyPlan(plans, unlisted) { HidingOrder = FindHidingOrder(plans, pair.Target.Except(unlisted)) };
+        return new KeyPlan(plans, unlisted) { HidingOrder = FindHidingOrder(plans, pair.Target.Except(unlisted)), Target = pair.Target, };
+    }
+
+    /// <summary>Prepares a version for its turn. Returns false if its copy would take the place of a newer one that was withheld.</summary>
+    public bool Admit(VersionPlan version)
+    {
+        var newer = Versions.TakeWhile(other => !ReferenceEquals(other, version));
+        version.HasNewerCopy = newer.Any(other => other.State == VersionState.Present || other.IsCopied);
+        return version.HasNewerCopy || !Versions.Exists(other => other.IsWithheld);
     }
 
     private static long? FindHidingOrder(List<VersionPlan> plans, IEnumerable<StoredVersion> remaining)
@@ -133,6 +161,12 @@ internal sealed record KeyPlan(List<VersionPlan> Versions, List<StoredVersion> U
                 : VersionState.Occupied;
         }
 
+        // While versioning is suspended, an expiration's marker takes the ID "null".
+        if (stored.IsExpiryMarker && !isSame)
+        {
+            return VersionState.Outdated;
+        }
+
         // Replacing a replica that has the same data loses nothing, and gives it the source's time and ETag.
         if (stored.IsReplica && VersionComparison.Exact.HasSameData(version, copy))
         {
@@ -167,47 +201,6 @@ internal sealed record KeyPlan(List<VersionPlan> Versions, List<StoredVersion> U
                 unmatched.Remove(copy.VersionId);
                 plans[index] = plan with { State = VersionState.Outdated, Stored = copy, Order = copy.Order };
             }
-        }
-    }
-
-    // The source's newest version must not sort below the content that it has replaced, even if it has an earlier time.
-    private static long FindFloor(List<VersionPlan> plans, IEnumerable<StoredVersion> unmatched) =>
-        unmatched
-            .Where(stored => KeptVersions.IsKept(stored.VersionId))
-            .Select(stored => stored.Order + 1)
-            .Append(plans is [{ State: VersionState.Outdated, Stored: { } replaced }, ..] ? replaced.Order + 1 : 0)
-            .Max();
-
-    // Assigns each version its position in the target's history. The positions depend only on the listings, so a version that fails to copy
-    // in one run gets the same position in the next run.
-    private static void AssignOrders(List<VersionPlan> plans, HashSet<long> taken, long now, long clockLead, long floor)
-    {
-        var limits = new long[plans.Count];
-        var limit = long.MaxValue;
-        for (var index = 0; index < plans.Count; index++)
-        {
-            limit = limits[index] = plans[index].Order > 0 ? plans[index].Order : limit - 1;
-        }
-
-        var previous = DateTime.UnixEpoch.Ticks;
-        for (var index = plans.Count - 1; index >= 0; index--)
-        {
-            var plan = plans[index];
-            if (plan is { Order: 0, State: not VersionState.Occupied })
-            {
-                var order = Math.Max(Math.Min(plan.Source.LastModified.UtcTicks - clockLead, now), previous + Gap);
-                order = index == 0 ? Math.Max(order, floor) : order;
-                var step = order > limits[index] ? -1 : 1;
-                order = Math.Min(order, limits[index]);
-                while (!taken.Add(order))
-                {
-                    order += step;
-                }
-
-                plans[index] = plan with { Order = order };
-            }
-
-            previous = Math.Max(previous, plans[index].Order);
         }
     }
 }

@@ -3,10 +3,13 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Xml.Linq;
+using BleepStore.Metadata.Records;
 using BleepStore.S3.Operations.Import;
 using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Rules.Copies;
 using BleepStore.S3.Rules.Policies;
 using BleepStore.S3.Rules.Policies.Minio;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Transfer.Remote;
 
 namespace BleepStore.Transfer.Import;
@@ -130,6 +133,33 @@ internal sealed class RemoteSettings(SettingsResponse server)
                 .Documents.GetValueOrDefault(ImportedSetting.Ownership)
                 ?.Contains("BucketOwnerEnforced", StringComparison.Ordinal) != true;
         return settings;
+    }
+
+    /// <summary>Returns the settings that decide what is public, as those of a bucket with the target's name.</summary>
+    public AccessScope ToScope(string name)
+    {
+        var bucket = ImportedAcl.CreateBucket(name);
+        foreach (var setting in DescribedBucket.Deciding.Select(ImportedSetting.Get))
+        {
+            bucket = WithSetting(bucket, setting, Documents.GetValueOrDefault(setting.Name));
+        }
+
+        return new AccessScope(bucket, Access?.IgnoresPublicAcls == true);
+    }
+
+    private static BucketRecord WithSetting(BucketRecord bucket, ImportedSetting setting, string? document)
+    {
+        try
+        {
+            var changed = document is null ? bucket : setting.Write(bucket, setting.Normalize(document));
+            _ = BucketAccess.ForBucket(changed);
+            return changed;
+        }
+        catch (Exception e) when (e is S3Exception or PolicyException)
+        {
+            // The target rejects such a setting too, which the run reports.
+            return bucket;
+        }
     }
 
     // Only MinIO's admin API reports a quota. Import credentials often lack access to that API, so an error does not fail the import.
@@ -317,7 +347,6 @@ internal sealed class RemoteSettings(SettingsResponse server)
             text = translation.Document;
         }
 
-        return text.Replace($":::{bucket.Name}\"", $":::{targetName}\"", StringComparison.Ordinal)
-            .Replace($":::{bucket.Name}/", $":::{targetName}/", StringComparison.Ordinal);
+        return CopiedPolicies.Rename(text, bucket.Name, targetName);
     }
 }

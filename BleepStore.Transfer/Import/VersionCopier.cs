@@ -32,7 +32,9 @@ internal sealed class VersionCopier(
     private readonly KmsKeyRing _kmsKeys = new([.. bucket.KmsKeys.Select(id => new KmsKey(id, []))]);
     private readonly Dictionary<string, string> _classesByTier = bucket.ClassesByTier ?? [];
 
-    public required HiddenLocks HiddenLocks { get; init; }
+    public required ImportGate Gate { get; init; }
+
+    public required AnonymousProbe Probe { get; init; }
 
     /// <summary>Called for each version whose retention is written, or would be in a dry run.</summary>
     public required Action<ObjectRecord> OnRetention { get; init; }
@@ -86,7 +88,13 @@ internal sealed class VersionCopier(
         // their headers or encryption.
         if (stored is null ? plan.Source.VersionId == ObjectRecord.NullVersion : stored.Content != wanted.Content)
         {
+            await Gate.RequireSafeCopyAsync(plan, cancellationToken);
             return (ImportCount.Copied, isDryRun ? losses : await CopyAsync(plan, cancellationToken));
+        }
+
+        if (stored is not null && (stored.Tags, stored.Acl) != (wanted.Tags, wanted.Acl))
+        {
+            await Gate.RequireSafeChangeAsync(plan, cancellationToken);
         }
 
         if (!isDryRun)
@@ -142,7 +150,8 @@ internal sealed class VersionCopier(
     {
         var version = await source.DescribeAsync(plan.Source, headers, trustsTagCount: true, cancellationToken);
         version = await source.WithKmsContextAsync(version, cancellationToken);
-        await RequireKnownLockAsync(plan, version, cancellationToken);
+        await Gate.RequireKnownLockAsync(plan, version.Lock, cancellationToken);
+        version = await Probe.AdjustAsync(plan.Source, version, cancellationToken);
         var losses = new List<string>();
         if (_classesByTier.TryGetValue(version.StorageClass, out var tierClass))
         {
@@ -165,7 +174,7 @@ internal sealed class VersionCopier(
             && !ObjectKeys.IsManagedKey(keyId)
         )
         {
-            losses.Add($"This server has no KMS key {keyId}, so the version is encrypted with the default KMS key.");
+            plan.MissingKeyId = keyId;
             version = version with { Encryption = encryption with { KeyId = "" } };
         }
 
@@ -198,25 +207,6 @@ internal sealed class VersionCopier(
         };
         plan.Original = version;
         return (new VersionRequest(version, plan.Stored?.Order, plan.IsCurrent, bucket.HasLocalEncryption), losses);
-    }
-
-    // A lock that has become unreadable must not pass for a release.
-    private async Task RequireKnownLockAsync(
-        VersionPlan plan,
-        ObjectRecord version,
-        CancellationToken cancellationToken
-    )
-    {
-        var isHidden = await HiddenLocks.DetectAsync(plan.Source, version.Lock, cancellationToken);
-        var imported = ImportMark.Parse(plan.Stored?.Mark);
-        var dropsRetention = imported is { Retention.Length: > 0 } && version.Lock.Mode == RetentionMode.None;
-        var dropsHold = imported is { Hold.Length: > 0 } && version.Lock.LegalHold == LegalHold.Unset;
-        if (isHidden && (dropsRetention || dropsHold))
-        {
-            throw new InvalidDataException(
-                "The credentials can no longer read its lock, so the copy was left as it is."
-            );
-        }
     }
 
     private async Task<List<string>> CopyWholeAsync(
@@ -262,7 +252,9 @@ internal sealed class VersionCopier(
         {
             var open = plan.Source.Size > ThrottleHandler.BufferedBytes ? body as ResumableDownload : null;
             using var scope = RequestScope.BeginBesideDownload(open is null ? null : open.Disconnect);
-            return await DescribeAsync(plan, headers, cancellationToken);
+            var described = await DescribeAsync(plan, headers, cancellationToken);
+            await Gate.RequireSafeCopyAsync(plan, cancellationToken);
+            return described;
         }
     }
 
@@ -273,6 +265,7 @@ internal sealed class VersionCopier(
     private async Task<List<string>> CopyPartsAsync(VersionPlan plan, int? parts, CancellationToken cancellationToken)
     {
         var (request, losses) = await DescribeAsync(plan, cancellationToken);
+        await Gate.RequireSafeCopyAsync(plan, cancellationToken);
         if (
             request.Version.Checksum is { } checksum
             && (

@@ -20,6 +20,9 @@ internal sealed record S3Call(
     /// <summary>Whether to send <c>Accept-Encoding: gzip</c>. The header is not signed, because Google rewrites it.</summary>
     public bool AcceptsGzip { get; init; }
 
+    /// <summary>Whether to send the request without a signature or a session token.</summary>
+    public bool IsAnonymous { get; init; }
+
     /// <summary>A buffered request body. Its hash is included in the request signature.</summary>
     public byte[]? Document { get; init; }
 

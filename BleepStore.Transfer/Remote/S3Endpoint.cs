@@ -213,8 +213,12 @@ internal sealed class S3Endpoint(
         {
             Content = call.Content ?? (call.Document is null ? null : new ByteArrayContent(call.Document)),
         };
-        var headers = keys.UseToken ? [.. call.Headers, ("x-amz-security-token", keys.Token)] : call.Headers;
-        _signer.Sign(request, payload, signedRegion, (keys.AccessKey, keys.SecretKey), headers);
+        if (!call.IsAnonymous)
+        {
+            var headers = keys.UseToken ? [.. call.Headers, ("x-amz-security-token", keys.Token)] : call.Headers;
+            _signer.Sign(request, payload, signedRegion, (keys.AccessKey, keys.SecretKey), headers);
+        }
+
         request.Headers.TryAddWithoutValidation("User-Agent", UserAgent);
         if (call.AcceptsGzip)
         {

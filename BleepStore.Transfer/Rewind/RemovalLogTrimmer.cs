@@ -10,7 +10,7 @@ namespace BleepStore.Transfer.Rewind;
 
 /// <summary>
 /// Bounds each bucket's log of permanent deletions by size and age, and deletes the logs of deleted buckets. One entry takes the place of the
-/// discarded ones, so a wrong clock can only make a rewind more cautious.
+/// discarded ones, so a wrong clock can only make a rewind more cautious. Also discards the old <see cref="ImportedExpiries"/>.
 /// </summary>
 internal sealed class RemovalLogTrimmer(IMetadataStore metadata, Heartbeat heartbeat, JobRunner jobs, TimeProvider time)
     : BackgroundService
@@ -29,6 +29,11 @@ internal sealed class RemovalLogTrimmer(IMetadataStore metadata, Heartbeat heart
     public async Task TrimAsync(CancellationToken cancellationToken)
     {
         var today = time.GetUtcNow().UtcDateTime.Date;
+        if (today != _day)
+        {
+            await DiscardOldExpiriesAsync(cancellationToken);
+        }
+
         var earlier = today == _day ? _trimmed.ToHashSet(StringComparer.Ordinal) : [];
         _trimmed.Clear();
         _day = today;
@@ -67,6 +72,21 @@ internal sealed class RemovalLogTrimmer(IMetadataStore metadata, Heartbeat heart
             },
             stoppingToken
         );
+
+    private async Task DiscardOldExpiriesAsync(CancellationToken cancellationToken)
+    {
+        var now = time.GetUtcNow();
+        await foreach (var rows in metadata.EnumeratePropertiesAsync(ImportedExpiries.Root, after: null, cancellationToken).Chunk(PageSize))
+        {
+            var old = rows.Where(row => now - ImportedExpiries.TimeOf(row.Value) > Lifetime).Select(row => row.Key).ToList();
+            if (old.Count > 0)
+            {
+                await metadata.ExecuteAsync(new DiscardProperties(ImportedExpiries.Root, [.. old]) { Time = now }, cancellationToken);
+            }
+
+            JobState.Current?.ReportProgress();
+        }
+    }
 
     private async Task ShortenAsync(long bucketId, CancellationToken cancellationToken)
     {

@@ -31,7 +31,7 @@ internal sealed record DescribedBucket(
         BucketTagging.Document.Name,
     ];
 
-    private static readonly ImmutableArray<string> Described = [.. Deciding, ImportedSetting.Quota];
+    private static readonly ImmutableArray<string> Described = [.. Deciding, ImportedSetting.Quota, ImportedSetting.Lifecycle];
 
     public bool IsCompressed { get; init; }
 

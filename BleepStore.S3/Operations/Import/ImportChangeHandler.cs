@@ -174,9 +174,10 @@ internal sealed class ImportChangeHandler(
             Math.Clamp(list.Limit, 1, S3Limits.MaxListKeys)
         );
         var page = await metadata.ListVersionsAsync(bucket.BucketId, query, cancellationToken);
-        var versions = page
-            .Versions.Select(row => row.Version)
-            .Select(version => new StoredVersion(
+        var versions = new List<StoredVersion>();
+        foreach (var (version, _) in page.Versions)
+        {
+            var stored = new StoredVersion(
                 version.Key,
                 version.VersionId,
                 version.IsDeleteMarker,
@@ -189,7 +190,11 @@ internal sealed class ImportChangeHandler(
             )
             {
                 Acl = version.IsDeleteMarker ? null : ImportedAcl.Format(version.Acl, bucket.OwnerId),
-            });
+                IsExpiryMarker = await ImportedExpiries.IsExpiryMarkerAsync(metadata, bucket.BucketId, version, cancellationToken),
+            };
+            versions.Add(stored);
+        }
+
         return ImportProtocol.Respond(
             new ListResponse([.. versions], page.IsTruncated),
             ImportJson.Default.ListResponse

@@ -32,6 +32,12 @@ internal sealed record VersionResponse(string[] Losses, string? UploadId, bool I
 {
     /// <summary>The answer to <see cref="ImportProtocol.Describe"/>.</summary>
     public string? KmsContext { get; init; }
+
+    /// <summary>The answer to <see cref="ImportProtocol.Describe"/> for a missing version: whether a lifecycle rule removed it.</summary>
+    public bool HasExpired { get; init; }
+
+    /// <summary>The answer to <see cref="ImportProtocol.Reveal"/>: whether the version was hidden, and is now current.</summary>
+    public bool IsRevealed { get; init; }
 }
 
 /// <summary>Selects a page of the target bucket's versions.</summary>
@@ -56,6 +62,9 @@ internal sealed record StoredVersion(
 {
     /// <summary>The ACL in the form of <see cref="ImportedAcl.Format"/>.</summary>
     public string? Acl { get; init; }
+
+    /// <summary>Whether it is a delete marker that a lifecycle rule of the target added.</summary>
+    public bool IsExpiryMarker { get; init; }
 
     /// <summary>Returns a record with what the listing shows.</summary>
     public ObjectRecord ToRecord() =>
@@ -98,6 +107,9 @@ internal sealed record SettingsRequest(
 
     /// <summary>The account IDs to look up for <see cref="SettingsResponse.UnknownAccounts"/>.</summary>
     public string[]? Accounts { get; init; }
+
+    /// <summary>Whether the operator has accepted that the target protects the data less than the source.</summary>
+    public bool AcceptsDifferences { get; init; }
 }
 
 /// <summary>The result of a <see cref="SettingsRequest"/>.</summary>
@@ -136,6 +148,12 @@ internal sealed record SettingsResponse(
 
     /// <summary>Whether the bucket has a default retention, once the source's settings are applied.</summary>
     public bool HasDefaultRetention { get; init; }
+
+    /// <summary>The length of a day in the server's lifecycle rules. Null from a release that does not record what they remove.</summary>
+    public TimeSpan? LifecycleDay { get; init; }
+
+    /// <summary>In a dry run, a sentence for each Deny of the sent policy that cannot apply. Null from release 0.9 and earlier.</summary>
+    public string[]? LostDenials { get; init; }
 }
 
 /// <summary>A setting that differs between the source and the target.</summary>
@@ -173,9 +191,6 @@ internal sealed record BucketImportState(
     /// <summary>The entry of <see cref="Settings"/> that marks a bucket whose quota falls back to the server's default.</summary>
     public const string DefaultQuota = "default-quota";
 
-    /// <summary>The entry of <see cref="Settings"/> that marks a bucket whose public access block a bucket restore brought.</summary>
-    private const string RestoredBlock = "restored-block";
-
     /// <summary>
     /// The JSON that marks a bucket whose replicas have another server's version IDs. Any account can cause this mark, so it must not pass for
     /// an import that the operator has confirmed.
@@ -187,20 +202,7 @@ internal sealed record BucketImportState(
         );
 
     /// <summary>Returns whether a stored history has only marks that no import wrote.</summary>
-    public static bool IsUnconfirmed(string history) =>
-        history == OfReplicas || history == WithRestoredBlock(OfReplicas);
-
-    /// <summary>Returns whether a stored history, if there is one, has the mark of <see cref="WithRestoredBlock"/>.</summary>
-    public static bool HasRestoredBlock(string? history) =>
-        history is not null && Parse(history).Settings.ContainsKey(RestoredBlock);
-
-    /// <summary>Returns a stored history, or a new one for null, with the mark that a bucket restore brought the public access block.</summary>
-    public static string WithRestoredBlock(string? history)
-    {
-        var state = Parse(history ?? OfReplicas);
-        state.Settings[RestoredBlock] = "";
-        return JsonSerializer.Serialize(state, ImportJson.Default.BucketImportState);
-    }
+    public static bool IsUnconfirmed(string history) => RestoredBlock.WithoutMark(history) == OfReplicas;
 
     /// <summary>Returns whether a setting of the bucket has a value that an import wrote.</summary>
     public bool HasWritten(string name, BucketRecord bucket) =>
@@ -216,9 +218,6 @@ internal sealed record BucketImportState(
             new BucketImportState(Source: null, new(StringComparer.Ordinal), []),
             ImportJson.Default.BucketImportState
         );
-
-    private static BucketImportState Parse(string history) =>
-        JsonSerializer.Deserialize(history, ImportJson.Default.BucketImportState)!;
 }
 
 /// <summary>Source-generated JSON metadata for the import protocol.</summary>

@@ -36,6 +36,7 @@ internal static class ImportProtocol
     public const string AddPart = "add-part";
     public const string AbortUpload = "abort-upload";
     public const string Describe = "describe";
+    public const string Reveal = "reveal";
 
     private const long MaxDocumentBytes = 4L << 20;
 
@@ -43,6 +44,7 @@ internal static class ImportProtocol
         [
             Route(Settings, services => ActivatorUtilities.CreateInstance<ImportSettingsHandler>(services)),
             Route(Describe, services => ActivatorUtilities.CreateInstance<ImportSourceHandler>(services)),
+            Route(Reveal, services => ActivatorUtilities.CreateInstance<ImportRevealHandler>(services)),
             .. new[] { List, Update, Remove }.Select(action =>
                 Route(action, services => ActivatorUtilities.CreateInstance<ImportChangeHandler>(services))
             ),

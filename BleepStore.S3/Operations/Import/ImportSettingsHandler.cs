@@ -8,7 +8,9 @@ using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Acl;
 using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Rules.Copies;
 using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Rules.Expiration;
 using BleepStore.S3.Rules.Notifications;
 using BleepStore.S3.Rules.Policies;
 using BleepStore.S3.Rules.Quotas;
@@ -32,6 +34,7 @@ internal sealed class ImportSettingsHandler(
     StorageClassRules classes,
     TransitionTargets transitions,
     FreeSpaceGuard freeSpace,
+    LifecycleSettings lifecycle,
     TimeProvider time,
     IConfigurationParser<NotificationConfiguration>? notifications = null,
     IConfigurationParser<LifecycleConfiguration>? lifecycles = null
@@ -128,6 +131,8 @@ internal sealed class ImportSettingsHandler(
             Access = await access.DescribeAsync(changed, state, cancellationToken),
             UnknownAccounts = await access.FindUnknownAsync(sent.Accounts ?? [], cancellationToken),
             HasDefaultRetention = changed.DefaultRetention is not null,
+            LifecycleDay = lifecycle.Day,
+            LostDenials = sent.IsDryRun ? await access.ListLostDenialsAsync(merge, cancellationToken) : [],
         };
         return ImportProtocol
             .Respond(response, ImportJson.Default.SettingsResponse)
@@ -213,6 +218,7 @@ internal sealed class ImportSettingsHandler(
         var state = history is null ? null : JsonSerializer.Deserialize(history, ImportJson.Default.BucketImportState);
         if (
             bucket is not null
+            && !sent.AcceptsDifferences
             && state?.Source != sent.Source
             && (sent.Settings.TryGetValue(ImportedSetting.Policy, out var policy) || sent.IsRestricted)
             && state?.Checkpoints.Any(saved => saved.Scope == sent.Scope) != true
@@ -223,7 +229,7 @@ internal sealed class ImportSettingsHandler(
         {
             throw ImportProtocol.Invalid(
                 "The target bucket's policy is public, but the source bucket's is not. "
-                    + "Import into another bucket, or remove the target bucket's policy until the first import has finished."
+                    + $"Import into another bucket, remove the target bucket's policy, or pass --accept-differences {bucket.Name}."
             );
         }
 
@@ -318,10 +324,7 @@ internal sealed class ImportSettingsHandler(
             && document is not null
             && (
                 setting.Name is ImportedSetting.Block or ImportedSetting.Ownership
-                || (
-                    setting.Name == ImportedSetting.Policy
-                    && document.Contains("\"Deny\"", StringComparison.OrdinalIgnoreCase)
-                )
+                || (setting.Name == ImportedSetting.Policy && CopiedPolicies.MayDeny(document))
             );
 
         static string? DigestOf(string? value) => value is null ? null : ImportMark.Digest(value);

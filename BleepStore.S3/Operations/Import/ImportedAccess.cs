@@ -1,5 +1,6 @@
 using System.Text.Json;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authorization;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Configurations;
 using BleepStore.S3.Rules.Copies;
@@ -8,7 +9,7 @@ using BleepStore.S3.Rules.Policies;
 namespace BleepStore.S3.Operations.Import;
 
 /// <summary>Applies the target bucket's protections to the ACLs and the policy that an import brings.</summary>
-internal sealed class ImportedAccess(AclAdapter acls, CopiedPolicies policies)
+internal sealed class ImportedAccess(AclAdapter acls, CopiedPolicies policies, CopiedDenials denials)
 {
     /// <summary>
     /// Adapts a version's ACL, and adds a message for each unknown account to <paramref name="losses"/>. The command counts the other changes.
@@ -76,6 +77,18 @@ internal sealed class ImportedAccess(AclAdapter acls, CopiedPolicies policies)
         var loss = $"The statements that grant public access were skipped because {rule}.";
         merge.Results.Add(new SettingResult(ImportedSetting.Policy, IsLost: true, loss));
         return CopiedPolicies.WithoutPublic(wanted);
+    }
+
+    /// <summary>Describes the source's Denies that cannot apply. A policy that was changed here after its import is the operator's choice.</summary>
+    public async ValueTask<string[]> ListLostDenialsAsync(SettingsMerge merge, CancellationToken cancellationToken)
+    {
+        var isReplaced = merge.Results.Exists(result => result is { Name: ImportedSetting.Policy, IsLost: false });
+        if (isReplaced || merge.Request.Settings.GetValueOrDefault(ImportedSetting.Policy) is not { } policy)
+        {
+            return [];
+        }
+
+        return (await denials.ReviewAsync(policy, merge.Bucket, isSameStore: false, cancellationToken)).Problems;
     }
 
     public async ValueTask<DescribedBucket> DescribeAsync(

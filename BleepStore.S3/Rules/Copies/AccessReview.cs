@@ -39,8 +39,8 @@ internal sealed record AccessFinding(AccessFindingKind Kind, string Message);
 /// Thread-safe.
 /// </summary>
 /// <remarks>
-/// The review predicts access instead of sending anonymous requests, because a dry run and a snapshot have nothing to request. An Allow for
-/// a user is never bound by name, because a user with that name in another store may be someone else.
+/// The review predicts access from the settings, because it must decide before the copy exists. An Allow for a user is never bound by name,
+/// because a user with that name in another store may be someone else.
 /// </remarks>
 /// <param name="principals">The principals of the destination's policy that match nobody, or that may favor a namesake.</param>
 internal sealed class AccessReview(
@@ -71,27 +71,9 @@ internal sealed class AccessReview(
         }
 
         var key = original.Key;
-        var before = _before.Find(original, isCurrent);
+        var changes = ListChanges(original, copy.Acl, isCurrent, becomesCurrent: isCurrent).ToList();
+        changes.ForEach(change => Count(change.Kind, change.Message, key));
         var after = _after.Find(original with { Acl = copy.Acl }, isCurrent);
-        var cause = after.HasFlag(PublicThrough.Policy) ? "The bucket policy" : "An ACL";
-        var isExposed = Compare(
-            AudienceOf(after).CompareTo(AudienceOf(before)),
-            $"{cause} makes versions public that were private.",
-            "Versions that were public stop being public.",
-            key
-        );
-        isExposed |= Compare(
-            _after.CanChange(key).CompareTo(_before.CanChange(key)),
-            "Public access lets anyone overwrite or delete protected versions.",
-            "The public can no longer upload or delete objects.",
-            key
-        );
-        isExposed |= Compare(
-            _after.CanList(key).CompareTo(_before.CanList(key)),
-            "Public access lets anyone list keys that were private.",
-            "The public can no longer list keys.",
-            key
-        );
         if ((after & ~PublicThrough.Policy) != PublicThrough.None)
         {
             Count(AccessFindingKind.PublicByAcl, "Their ACLs make versions public here.", key);
@@ -102,8 +84,23 @@ internal sealed class AccessReview(
             Count(AccessFindingKind.AclChanged, change.Message, key);
         }
 
-        return isExposed;
+        return changes.Exists(change => change.Kind == AccessFindingKind.Exposed);
     }
+
+    /// <summary>Returns a sentence for each thing that the public could do only with the copy of a version. Counts nothing.</summary>
+    /// <param name="becomesCurrent">Whether the copy would be current, which an older version is if the newer ones are missing.</param>
+    public List<string> ListExposures(ObjectRecord original, AccessControlList acl, bool isCurrent, bool becomesCurrent) =>
+        original.IsDeleteMarker
+            ? []
+            :
+            [
+                .. ListChanges(original, acl, isCurrent, becomesCurrent)
+                    .Where(change => change.Kind == AccessFindingKind.Exposed)
+                    .Select(change => change.Message),
+            ];
+
+    /// <summary>Counts a result of <see cref="ListExposures"/> for a version that is not copied.</summary>
+    public void AddExposure(string exposure, string key) => Count(AccessFindingKind.Exposed, exposure, key);
 
     /// <summary>Returns the results so far.</summary>
     public List<AccessFinding> ListFindings()
@@ -129,19 +126,42 @@ internal sealed class AccessReview(
             _ => 2,
         };
 
-    /// <summary>Counts a change of access, and returns true if the access has grown.</summary>
-    private bool Compare(int growth, string exposed, string closed, string key)
+    private IEnumerable<AccessFinding> ListChanges(
+        ObjectRecord original,
+        AccessControlList acl,
+        bool isCurrent,
+        bool becomesCurrent
+    )
     {
-        if (growth > 0)
-        {
-            Count(AccessFindingKind.Exposed, exposed, key);
-        }
-        else if (growth < 0)
-        {
-            Count(AccessFindingKind.Closed, closed, key);
-        }
-
-        return growth > 0;
+        var key = original.Key;
+        var before = _before.Find(original, isCurrent);
+        var after = _after.Find(original with { Acl = acl }, becomesCurrent);
+        var cause = after.HasFlag(PublicThrough.Policy) ? "The bucket policy" : "An ACL";
+        (int Growth, string Exposed, string Closed)[] comparisons =
+        [
+            (
+                AudienceOf(after).CompareTo(AudienceOf(before)),
+                $"{cause} makes versions public that were private.",
+                "Versions that were public stop being public."
+            ),
+            (
+                _after.CanChange(key).CompareTo(_before.CanChange(key)),
+                "Public access lets anyone overwrite or delete protected versions.",
+                "The public can no longer upload or delete objects."
+            ),
+            (
+                _after.CanList(key).CompareTo(_before.CanList(key)),
+                "Public access lets anyone list keys that were private.",
+                "The public can no longer list keys."
+            ),
+        ];
+        return comparisons
+            .Where(comparison => comparison.Growth != 0)
+            .Select(comparison =>
+                comparison.Growth > 0
+                    ? new AccessFinding(AccessFindingKind.Exposed, comparison.Exposed)
+                    : new AccessFinding(AccessFindingKind.Closed, comparison.Closed)
+            );
     }
 
     private void Count(AccessFindingKind kind, string message, string key)

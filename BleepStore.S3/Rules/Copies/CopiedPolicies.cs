@@ -1,6 +1,8 @@
+using System.IO.Enumeration;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
@@ -13,7 +15,7 @@ namespace BleepStore.S3.Rules.Copies;
 /// Binds the principals of a bucket policy that comes from another store or from a snapshot. A statement that restricts a user or role follows
 /// its ARN. A statement that favors one follows only its unique ID, because a namesake must not get the data.
 /// </summary>
-internal sealed class CopiedPolicies(IMetadataStore metadata, AccountDirectory accounts)
+internal sealed partial class CopiedPolicies(IMetadataStore metadata, AccountDirectory accounts)
 {
     /// <summary>Takes the place of a unique ID that the source did not reveal. No user or role has it.</summary>
     private const string UnboundId = "AIDAUNBOUND";
@@ -98,10 +100,35 @@ internal sealed class CopiedPolicies(IMetadataStore metadata, AccountDirectory a
     }
 
     /// <summary>Returns a policy without its public statements, or null if it has no others. Its Deny statements still protect the data.</summary>
-    public static string? WithoutPublic(string text)
+    public static string? WithoutPublic(string text) => Without(text, PublicAccess.IsPublic);
+
+    /// <summary>Returns the Deny statements of a policy, or null if it has none.</summary>
+    public static string? WithoutAllows(string text) => Without(text, statement => statement.Effect == PolicyEffect.Allow);
+
+    /// <summary>Returns whether a text, which need not be a valid policy, may have a Deny statement.</summary>
+    public static bool MayDeny(string? text) => text?.Contains("\"Deny\"", StringComparison.OrdinalIgnoreCase) == true;
+
+    /// <summary>Returns a policy whose ARNs name another bucket. A pattern that matched only the old name gets the new one too.</summary>
+    public static string Rename(string text, string from, string to) =>
+        BucketInArn()
+            .Replace(text, match =>
+            {
+                var name = match.Value;
+                var isRenamed =
+                    FileSystemName.MatchesSimpleExpression(name, from) && !FileSystemName.MatchesSimpleExpression(name, to);
+                if (!isRenamed)
+                {
+                    return name;
+                }
+
+                // A star also matches the start of a key.
+                return name.Contains('*', StringComparison.Ordinal) ? to + "*" : to;
+            });
+
+    private static string? Without(string text, Func<PolicyStatement, bool> isRemoved)
     {
         var statements = PolicyDocument.ParseStored(text, PolicyKind.Bucket).Statements;
-        if (statements.All(PublicAccess.IsPublic))
+        if (statements.All(isRemoved))
         {
             return null;
         }
@@ -109,7 +136,7 @@ internal sealed class CopiedPolicies(IMetadataStore metadata, AccountDirectory a
         var policy = JsonNode.Parse(text)!;
         for (var index = statements.Length - 1; index >= 0; index--)
         {
-            if (PublicAccess.IsPublic(statements[index]))
+            if (isRemoved(statements[index]))
             {
                 policy["Statement"]!.AsArray().RemoveAt(index);
             }
@@ -173,7 +200,7 @@ internal sealed class CopiedPolicies(IMetadataStore metadata, AccountDirectory a
         var problem = group.Key switch
         {
             AccessFindingKind.DenyUnmatched =>
-                "A Deny of the bucket policy matches nobody here. Create these principals, or name their successors in the policy",
+                "A Deny of the bucket policy matches nobody here. If these principals have successors here with other ARNs or IDs, name those in the policy",
             AccessFindingKind.AllowUnbound =>
                 "The bucket policy grants nothing to these principals, because a user or role with the same name may be someone else. "
                     + "To grant the access, put the policy again with their ARNs",
@@ -287,7 +314,8 @@ internal sealed class CopiedPolicies(IMetadataStore metadata, AccountDirectory a
         name is ['A', 'I', 'D', 'A', _, ..] or ['A', 'R', 'O', 'A', _, ..]
         && !name.Contains('|', StringComparison.Ordinal);
 
-    private async ValueTask<bool> MatchesAsync(string name, CancellationToken cancellationToken)
+    /// <summary>Returns whether a principal, as a policy spells it, exists in this store.</summary>
+    public async ValueTask<bool> MatchesAsync(string name, CancellationToken cancellationToken)
     {
         if (PrincipalBinding.TrySplit(name) is var (id, arn))
         {
@@ -383,6 +411,9 @@ internal sealed class CopiedPolicies(IMetadataStore metadata, AccountDirectory a
             .EnumerateIdentitiesAsync(accountId, kind, after: null, cancellationToken)
             .AnyAsync(identity => identity.Id == id, cancellationToken);
     }
+
+    [GeneratedRegex("""(?<=:::)[^"/\\]+""", RegexOptions.CultureInvariant, matchTimeoutMilliseconds: 1000)]
+    private static partial Regex BucketInArn();
 
     /// <summary>A principal as a policy spells it.</summary>
     /// <param name="IsRestricted">True if naming the principal takes access from it.</param>

@@ -43,21 +43,55 @@ internal sealed class PublicAccess
     /// <summary>Compiles a bucket's rules.</summary>
     /// <param name="accountId">The account that conditions see as the bucket's owner.</param>
     public PublicAccess(AccessScope scope, string accountId, DateTimeOffset now)
+        : this(scope, accountId, now, Assume) { }
+
+    private PublicAccess(
+        AccessScope scope,
+        string accountId,
+        DateTimeOffset now,
+        Func<PolicyStatement, PolicyStatement?> adapt
+    )
     {
         var access = scope.Access;
-        var statements = access.Policy?.Statements ?? [];
-        var allowed = statements
-            .Where(statement => !access.Block.RestrictPublicBuckets && IsPublic(statement))
-            .Select(statement => statement with { Conditions = [.. statement.Conditions.Where(IsBeyondCaller)] });
-        _bucket = scope.Bucket;
-        _policy = new PolicyDocument(
-            Id: null,
-            [.. statements.Where(statement => statement.Effect == PolicyEffect.Deny), .. allowed]
+        var statements = (access.Policy?.Statements ?? []).Where(statement =>
+            statement.Effect == PolicyEffect.Deny || (!access.Block.RestrictPublicBuckets && IsPublic(statement))
         );
+        _bucket = scope.Bucket;
+        _policy = new PolicyDocument(Id: null, [.. statements.Select(adapt).OfType<PolicyStatement>()]);
         _values = ListValues(scope.Bucket, AccountNumber.Of(accountId), now);
         _honorsAcls = scope.HonorsPublicAcls;
         _areAclsDisabled = access.AreAclsDisabled;
         _rejectsAnonymous = RequestPayment.Document.Find(_bucket)?.Payer == RequestPayment.Requester;
+    }
+
+    /// <summary>The keys or key prefixes that public statements name, up to their first wildcard.</summary>
+    public IEnumerable<string> PublicPrefixes =>
+        _policy
+            .Statements.Where(statement => statement.Effect == PolicyEffect.Allow)
+            .SelectMany(statement =>
+                statement.Resources is { IsNegated: false } resources
+                    ? resources.Patterns.Select(pattern => pattern.Source.Split('*', '?', '$')[0])
+                    : [""]
+            )
+            .Select(literal => literal.Split('/', 2).ElementAtOrDefault(1) ?? "")
+            .Distinct(StringComparer.Ordinal);
+
+    /// <summary>Predicts only what every anonymous request can do, whatever its address and headers are.</summary>
+    public static PublicAccess Unconditional(AccessScope scope, bool usesTls, DateTimeOffset now)
+    {
+        return new PublicAccess(scope, scope.Bucket.OwnerId, now, Adapt);
+
+        PolicyStatement? Adapt(PolicyStatement statement)
+        {
+            var known = statement with { Conditions = [.. statement.Conditions.Where(IsKnown)] };
+            var isKept = statement.Effect == PolicyEffect.Deny || statement.Conditions.All(IsKnown);
+            return isKept ? known : null;
+        }
+
+        bool IsKnown(PolicyCondition condition) =>
+            IsBeyondCaller(condition)
+            || condition.Key.StartsWith("aws:principal", StringComparison.Ordinal)
+            || (usesTls && condition.Key is "aws:securetransport" or "s3:tlsversion");
     }
 
     /// <summary>Returns true if a statement alone would make a bucket policy public.</summary>
@@ -75,6 +109,14 @@ internal sealed class PublicAccess
         return IsOpen(decisions, AclPermission.Read);
     }
 
+    /// <summary>Returns what lets everyone list the whole bucket.</summary>
+    public PublicThrough FindListing() =>
+        Combine(
+            Evaluate("s3:ListBucket", key: null, [], prefix: ""),
+            isGrantable: true,
+            FindGrants(_bucket.Acl, AclPermission.Read)
+        );
+
     /// <summary>Returns whether everyone can overwrite or delete an object.</summary>
     public bool CanChange(string key) =>
         IsOpen(WriteActions.Select(action => Evaluate(action, key, [])), AclPermission.Write);
@@ -90,6 +132,14 @@ internal sealed class PublicAccess
         var isVersioned = _bucket.Versioning != VersioningState.Unversioned;
         return (isCurrent ? byKey : PublicThrough.None) | (isVersioned || !isCurrent ? byId : PublicThrough.None);
     }
+
+    private static PolicyStatement Assume(PolicyStatement statement) =>
+        statement.Effect == PolicyEffect.Deny
+            ? statement
+            : statement with
+            {
+                Conditions = [.. statement.Conditions.Where(IsBeyondCaller)],
+            };
 
     private static Dictionary<string, string> ListValues(BucketRecord bucket, string account, DateTimeOffset now)
     {

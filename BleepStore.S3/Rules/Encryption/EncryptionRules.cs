@@ -234,6 +234,12 @@ internal sealed class EncryptionRules(ObjectKeys keys, IKmsPermissions permissio
             ? CreateAsync(requested, bucket.OwnerId, cancellationToken)
             : ValueTask.FromResult<ObjectEncryption?>(null);
 
+    /// <summary>Returns whether a record has the mode and key that <see cref="ForBucketAsync"/> selects.</summary>
+    public bool IsBucketDefault(BucketRecord bucket, EncryptionRecord? record) =>
+        GetBucketDefault(bucket) is { } requested
+        && requested.Mode == record?.Mode
+        && (record.Mode == EncryptionMode.SseS3 || record.KeyId == (requested.KeyId ?? ObjectKeys.GetDefaultKmsKeyId(settings)));
+
     private EncryptionRequest? GetBucketDefault(BucketRecord bucket) =>
         EncryptionConfiguration.Document.Find(bucket) is { } bucketDefault ? FromConfiguration(bucketDefault)
         : settings.EncryptsByDefault ? SseS3Request

@@ -174,10 +174,17 @@ internal static class BackupEvents
             await world.Store.RunAsync([.. restore, "--to-bucket", RestoredBucket]);
             var restored = world.Model.Buckets[RestoredBucket] = saved.CopyAs(RestoredBucket);
             restored.Uploads.Clear();
-            restored.Change((_, version) => version with { RestoredUntil = default });
-            foreach (var omitted in (string[])["lifecycle", "policy", "notification", "replication"])
+            restored.Change((_, version) => AsRestored(world, restored, version));
+            foreach (var omitted in (string[])["lifecycle", "notification", "replication"])
             {
                 restored.Settings.Remove(omitted);
+            }
+
+            // The model's policies have only a Deny.
+            if (restored.Settings.TryGetValue("policy", out var policy))
+            {
+                var document = policy.Document.Replace($":::{saved.Name}/", $":::{RestoredBucket}/", StringComparison.Ordinal);
+                restored.Settings["policy"] = policy with { Document = document };
             }
 
             return true;
@@ -234,12 +241,18 @@ internal static class BackupEvents
         }
     }
 
+    private static ModelVersion AsRestored(World world, ModelBucket bucket, ModelVersion version) =>
+        (version.IsMarker ? version : Versions.Encrypt(world, bucket, version)) with
+        {
+            RestoredUntil = default,
+        };
+
     /// <summary>Applies the table in the backup reference.</summary>
     private static void Merge(World world, ModelBucket saved, ModelBucket bucket, bool overwrites)
     {
         foreach (var (key, versions) in saved.Keys)
         {
-            var wanted = versions[0] with { RestoredUntil = default };
+            var wanted = AsRestored(world, bucket, versions[0]);
             if (bucket.Versioning.Length == 0)
             {
                 if (bucket.Current(key) is not { } existing || (overwrites && existing.ETag != wanted.ETag))
@@ -256,7 +269,7 @@ internal static class BackupEvents
                 var wouldHide = missing.IsMarker && latest is { IsMarker: false } && missing.Written > latest.Written;
                 if (!wouldHide)
                 {
-                    bucket.Add(key, missing with { RestoredUntil = default });
+                    bucket.Add(key, AsRestored(world, bucket, missing));
                 }
             }
 

@@ -25,11 +25,11 @@ public sealed class RecreatedBucketTests : BackupTest
         await BackUpAndRecreateAsync();
 
         (await Should.ThrowAsync<BackupTargetException>(() => RestoreAsync(Whole))).Message.ShouldMatch(
-            $"{setting}.*--to-bucket {Bucket}"
+            $"{setting}.*--accept-differences"
         );
 
         (await GetRecordAsync("a")).ShouldBeNull();
-        var confirmed = await RestoreAsync(Whole with { ToBucket = Bucket, IsDryRun = true });
+        var confirmed = await RestoreAsync(Whole with { AcceptsDifferences = true, IsDryRun = true });
         confirmed.Notes.ShouldHaveSingleItem().ShouldContain(setting);
         await ApplyAsync(setting);
         (await RestoreAsync(Whole)).Notes.ShouldBeEmpty();

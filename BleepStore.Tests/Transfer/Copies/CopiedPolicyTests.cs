@@ -68,7 +68,13 @@ public sealed class CopiedPolicyTests(CopyFixture fixture) : IClassFixture<CopyF
         var condition = $$""","Condition":{"StringEquals":{"aws:userid":"{{id}}"} }""";
         await CreateSourceAsync(Statement("Deny", "*", more: condition));
 
-        (await CopyAsync(path, exitCode: 1)).ShouldMatch($"{NoMatch}.*{id}");
+        // Any user of the shared target may be the successor.
+        var output =
+            path == "import"
+                ? await ImportAsync(0, Source, Target, _name, "--accept-differences", _name)
+                : await RestoreAsync(Source, Target, new BucketRestoreSettings(_name) { AcceptsDifferences = true });
+
+        output.ShouldMatch($"{NoMatch}.*{id}");
     }
 
     [Theory]
@@ -198,13 +204,15 @@ public sealed class CopiedPolicyTests(CopyFixture fixture) : IClassFixture<CopyF
     }
 
     [Fact]
-    public async Task The_dry_run_of_a_restore_under_another_name_warns_of_the_dropped_Deny()
+    public async Task A_restore_under_another_name_keeps_only_the_Deny()
     {
-        await CreateSourceAsync(Statement("Deny", await CreateUserAsync(Source)));
+        await CreateSourceAsync($"{Statement("Allow", "*")},{Statement("Deny", await CreateUserAsync(Source))}");
 
-        var notes = await RestoreAsync(Source, Source, new BucketRestoreSettings(_name, ToBucket: $"{_name}-again"));
+        await RestoreAsync(Source, Source, new BucketRestoreSettings(_name, ToBucket: $"{_name}-again"));
 
-        notes.ShouldContain("a Deny statement");
+        var policy = await new QueryClient(Source).S3TextAsync("GET", $"/{_name}-again?policy");
+        policy.ShouldMatch($"Deny.*user/{_name}.*:::{_name}-again/");
+        policy.ShouldNotContain("Allow");
     }
 
     /// <summary>Copies the bucket. An import's verification must have the same exit code, and a restore has none.</summary>

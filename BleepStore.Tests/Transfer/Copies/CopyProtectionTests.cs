@@ -5,6 +5,7 @@ using BleepStore.Tests.Support.Servers;
 using BleepStore.Tests.Transfer.Import;
 using BleepStore.Tests.Transfer.Replication.Destinations;
 using BleepStore.Transfer.Backups.Buckets;
+using BleepStore.Transfer.Backups.Targets;
 using BleepStore.Transfer.Rewind;
 using Microsoft.Extensions.DependencyInjection;
 using static BleepStore.Tests.Transfer.Copies.CopyFixture;
@@ -56,7 +57,8 @@ public sealed class CopyProtectionTests(CopyFixture fixture) : IClassFixture<Cop
                 ]
         )
         {
-            ShouldDescribe(await ImportAsync(isLost ? 1 : 0, Source, target, bucket, options), expected);
+            string[] accepted = protection == "BucketOwnerEnforced" ? ["--accept-differences", bucket] : [];
+            ShouldDescribe(await ImportAsync(isLost ? 1 : 0, Source, target, bucket, [.. options, .. accepted]), expected);
         }
 
         (await ListPublicAsync(target, bucket)).ShouldBe(expected);
@@ -69,7 +71,9 @@ public sealed class CopyProtectionTests(CopyFixture fixture) : IClassFixture<Cop
         var (bucket, _) = await CreateSourceAsync(Source);
         var target = await CreateDestinationAsync(bucket, protection, setting);
 
-        var notes = await RestoreAsync(Source, target, new BucketRestoreSettings(bucket));
+        var settings = new BucketRestoreSettings(bucket) { AcceptsDifferences = protection == "BucketOwnerEnforced" };
+
+        var notes = await RestoreAsync(Source, target, settings);
 
         var expected = Predict(protection, setting);
         (await ListPublicAsync(target, bucket)).ShouldBe(expected);
@@ -264,7 +268,7 @@ public sealed class CopyProtectionTests(CopyFixture fixture) : IClassFixture<Cop
     }
 
     [Fact]
-    public async Task A_restore_into_a_public_bucket_counts_what_it_exposes()
+    public async Task A_restore_into_a_public_bucket_needs_consent_and_counts_what_it_exposes()
     {
         var target = fixture[Default];
         var (bucket, _) = await CreateSourceAsync(Source);
@@ -273,7 +277,8 @@ public sealed class CopyProtectionTests(CopyFixture fixture) : IClassFixture<Cop
             $$"""{"Statement":{"Effect":"Allow","Principal":"*","Action":"s3:*","Resource":["arn:aws:s3:::{{bucket}}","arn:aws:s3:::{{bucket}}/*"]} }""";
         await SendAsync(target, "PUT", $"/{bucket}?policy", policy);
 
-        var notes = await RestoreAsync(Source, target, new BucketRestoreSettings(bucket));
+        await Should.ThrowAsync<BackupTargetException>(() => RestoreAsync(Source, target, new BucketRestoreSettings(bucket)));
+        var notes = await RestoreAsync(Source, target, new BucketRestoreSettings(bucket) { AcceptsDifferences = true });
 
         notes.ShouldContain($"{Exposed}. This affects 1 version, such as: private");
         notes.ShouldContain(
@@ -296,6 +301,7 @@ public sealed class CopyProtectionTests(CopyFixture fixture) : IClassFixture<Cop
         await SendAsync(Source, "PUT", $"/{bucket}/public/second", "text");
 
         (await ImportAsync(1, Source, target, bucket)).ShouldContain(Exposed);
+        (await ImportFixture.ListAsync(target.Client, bucket)).ShouldBe(["public/first"]);
         (await ImportAsync(1, Source, target, bucket, "--verify")).ShouldContain(Exposed);
     }
 

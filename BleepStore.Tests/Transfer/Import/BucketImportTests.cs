@@ -115,7 +115,7 @@ public sealed class BucketImportTests(ImportFixture fixture) : IClassFixture<Imp
 
         for (var run = 0; run < 2; run++)
         {
-            var output = await fixture.RunAsync(1, "losses");
+            var output = await fixture.RunAsync(1, "losses", "--accept-differences", "losses");
             foreach (
                 var expected in new[]
                 {
@@ -203,7 +203,7 @@ public sealed class BucketImportTests(ImportFixture fixture) : IClassFixture<Imp
         await Target.PutBucketAsync("blocked", Token);
         await PutAsync(Target, "blocked", "local", "local");
 
-        (await fixture.RunAsync(1, "blocked")).ShouldContain("Public ACL grants were dropped");
+        (await fixture.RunAsync(1, "blocked", "--accept-differences", "blocked")).ShouldContain("Public ACL grants were dropped");
 
         (await fixture.Target.CreateHttpClient().GetAsync("blocked/secret", Token)).StatusCode.ShouldBe(
             HttpStatusCode.Forbidden

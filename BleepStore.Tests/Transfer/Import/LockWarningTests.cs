@@ -6,7 +6,7 @@ using static BleepStore.Tests.Transfer.Import.ImportFixture;
 
 namespace BleepStore.Tests.Transfer.Import;
 
-/// <summary>An import warns of the locks that it creates, omits or cannot read, without changing its exit code.</summary>
+/// <summary>An import warns of the locks that it creates or omits, and skips a version whose lock it cannot read.</summary>
 public sealed class LockWarningTests(ImportFixture fixture) : IClassFixture<ImportFixture>
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -76,8 +76,10 @@ public sealed class LockWarningTests(ImportFixture fixture) : IClassFixture<Impo
             await root.IamAsync("PutUserPolicy", ("UserName", "mover"), ("PolicyName", "p"), ("PolicyDocument", Policy))
         ).Ok();
 
-        (await RunAsMoverAsync(0)).ShouldContain("cannot read the locks of 1 version, such as secret/key");
-        (await RunAsMoverAsync(0, "--verify")).ShouldContain("cannot read the locks of 1 version");
+        (await RunAsMoverAsync(1)).ShouldMatch("not copied: partial/secret/key.*--accept-differences partial");
+        (await ListAsync(Target, Bucket)).ShouldBe(["open"]);
+        (await RunAsMoverAsync(0, "--accept-differences", Bucket)).ShouldContain("cannot read the locks of 1 version, such as secret/key");
+        (await RunAsMoverAsync(1, "--verify")).ShouldContain("cannot read the locks of 1 version");
 
         await fixture.RunAsync(0, Bucket);
         (await RunAsMoverAsync(1)).ShouldContain("can no longer read its lock");

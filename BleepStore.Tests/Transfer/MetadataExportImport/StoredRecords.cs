@@ -157,6 +157,12 @@ internal static class StoredRecords
             "RemovalLogTrimmer area"
         ),
         new(
+            "import-expiries/",
+            StoreMoves.None,
+            "Without one, an import reports the version as deleted locally, and copies it again on request.",
+            "ImportedExpiries NameOf"
+        ),
+        new(
             "ownership",
             StoreMoves.Conversion,
             "A restored or imported store must claim its storage.",

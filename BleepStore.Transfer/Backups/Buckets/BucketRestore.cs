@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using BleepStore.Common;
 using BleepStore.Maintenance.Compression;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
@@ -9,8 +10,8 @@ using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Operations.Import;
 using BleepStore.S3.Rules.Copies;
-using BleepStore.S3.Rules.Policies;
 using BleepStore.S3.Rules.Tiering;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
@@ -37,6 +38,9 @@ internal sealed record BucketRestoreSettings(
 {
     /// <summary>The snapshot's root key, if the operator has passed it. It only decrypts the snapshot's keys, and is never stored.</summary>
     public RootKey? RootKey { get; init; }
+
+    /// <summary>Whether to restore data that the destination protects less than the snapshot's bucket did.</summary>
+    public bool AcceptsDifferences { get; init; }
 }
 
 /// <summary>
@@ -51,9 +55,7 @@ internal sealed class BucketRestore(
     BackupRunner backups,
     StorageClassRules classes,
     CompressionLimits compression,
-    PrincipalBinding binding,
-    AclAdapter acls,
-    CopiedPolicies policies,
+    RestoreDestination destinations,
     RootAccount root,
     StoreRegion region,
     TimeProvider time
@@ -63,7 +65,7 @@ internal sealed class BucketRestore(
     private const int ConcurrentSmallKeys = 32;
     private const int ConcurrentLargeKeys = 3;
 
-    private readonly RestorePlanner _planner = new(metadata, reader, backups.Tiers);
+    private readonly RestorePlanner _planner = new(metadata, reader, keys, backups.Tiers);
 
     public async Task RunAsync(
         IBackupTarget target,
@@ -107,11 +109,13 @@ internal sealed class BucketRestore(
         var rootKey = settings.RootKey ?? await keys.FindCarriedAsync(source, cancellationToken);
         source = await source.WithRootKeyAsync(rootKey, cancellationToken);
         source = OmitUnsupportedCompression(source, report);
+        var versions = source.ReadAsync("", onGap: _ => { }, cancellationToken).SelectMany(batch => batch.Select(version => version.Record));
+        source = source with { Record = await RestoredBlock.MigrateAsync(source.Record, versions, cancellationToken) };
         await RequirePrefixAsync(source, manifest.Name, settings, cancellationToken);
 
         using var catalog = new PackCatalog(repository);
         await catalog.LoadAsync(cancellationToken);
-        var (destination, review) = await new RestoreDestination(metadata, binding, acls, policies, time).PrepareAsync(
+        var (destination, review) = await destinations.PrepareAsync(
             source,
             settings,
             report,
@@ -142,14 +146,17 @@ internal sealed class BucketRestore(
                 );
             }
 
-            // Only the last key can have more versions in the next batch.
-            foreach (var key in context.IncompleteKeys.Keys.Where(key => key != batch[^1].Record.Key))
-            {
-                context.IncompleteKeys.TryRemove(key, out _);
-            }
+            context.EndBatch(batch[^1].Record.Key);
         }
 
         progress.AddLimitation(BypassedFiles.Describe(repository));
+        if (report.Withheld > 0)
+        {
+            throw new BackupTargetException(
+                $"The restore skips {Plural.PlainCount(report.Withheld, "version")}, because the destination would give the public more access "
+                    + "than the bucket in the snapshot did. Close the destination bucket, or pass --accept-differences."
+            );
+        }
 
         BucketRecord Replace(LostBucket lost)
         {
@@ -345,6 +352,12 @@ internal sealed class BucketRestore(
             cancellationToken
         );
         var copy = await context.Review.AdaptAsync(version.Record, cancellationToken);
+        if (steps.Exists(step => step.Mode != RestoreMode.Repair) && !Admit(context, version, copy))
+        {
+            context.Report.AddWithheld();
+            return;
+        }
+
         var adapted = version with { Record = version.Record with { Acl = copy.Acl } };
         if (steps.Count > 0 && await TryWriteAsync(context, adapted, steps, cancellationToken))
         {
@@ -371,6 +384,20 @@ internal sealed class BucketRestore(
         {
             context.Report.AddConflict(version.Record.Key);
         }
+    }
+
+    // An older version must not become current in place of one that is withheld.
+    private static bool Admit(Context context, SnapshotVersion version, AdaptedAcl copy)
+    {
+        var key = version.Record.Key;
+        var isCurrent = version.Row.Kind == SnapshotRowKind.CurrentObject;
+        var isAdmitted = !context.WithheldKeys.ContainsKey(key) && context.Review.Admit(version.Record, copy, isCurrent);
+        if (isCurrent && !isAdmitted)
+        {
+            context.WithheldKeys[key] = true;
+        }
+
+        return isAdmitted;
     }
 
     /// <summary>Returns false if a client changed the object after the steps were planned.</summary>
@@ -407,7 +434,9 @@ internal sealed class BucketRestore(
             return true;
         }
 
-        var writer = new VersionWriter(metadata, blobs, context.Catalog, format, bucket, time);
+        var encryption = await keys.CreateDefaultAsync(record, bucket, cancellationToken);
+        record = record with { Encryption = encryption?.Record ?? record.Encryption };
+        var writer = new VersionWriter(metadata, blobs, context.Catalog, format, bucket, time) { NewKey = encryption?.Key };
         foreach (var step in steps)
         {
             var outcome = await writer.WriteAsync(version with { Record = record }, step, cancellationToken);
@@ -449,5 +478,18 @@ internal sealed class BucketRestore(
     {
         /// <summary>The keys of the current batch that may lack a version.</summary>
         public ConcurrentDictionary<string, bool> IncompleteKeys { get; } = new(StringComparer.Ordinal);
+
+        /// <summary>The keys of the current batch whose current version would become public.</summary>
+        public ConcurrentDictionary<string, bool> WithheldKeys { get; } = new(StringComparer.Ordinal);
+
+        /// <summary>Forgets all keys but the last, which can have more versions in the next batch.</summary>
+        public void EndBatch(string lastKey)
+        {
+            foreach (var key in IncompleteKeys.Keys.Concat(WithheldKeys.Keys).Where(key => key != lastKey))
+            {
+                IncompleteKeys.TryRemove(key, out _);
+                WithheldKeys.TryRemove(key, out _);
+            }
+        }
     }
 }

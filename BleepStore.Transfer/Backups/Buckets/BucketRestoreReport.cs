@@ -34,6 +34,7 @@ internal sealed class BucketRestoreReport(string target, bool isDryRun)
     private long _restoredBytes;
     private long _unchanged;
     private long _conflicts;
+    private long _withheld;
 
     public string Target => target;
 
@@ -42,6 +43,11 @@ internal sealed class BucketRestoreReport(string target, bool isDryRun)
 
     /// <summary>Null until the destination is known.</summary>
     public RestoreReview? Review { get; set; }
+
+    /// <summary>The number of versions that were not restored, because the public would gain access to them or to a newer version.</summary>
+    public long Withheld => Interlocked.Read(ref _withheld);
+
+    public void AddWithheld() => Interlocked.Increment(ref _withheld);
 
     public void AddNote(string note) => _notes.Enqueue(note);
 

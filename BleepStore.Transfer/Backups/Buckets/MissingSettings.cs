@@ -11,7 +11,7 @@ internal static class MissingSettings
         var lacks = $"Warning: bucket {bucket.Name} lacks the";
         if (LacksEncryption(source, bucket))
         {
-            yield return $"{lacks} default encryption that it has in the snapshot. Restored objects keep their encryption, but new uploads do not get it.";
+            yield return $"{lacks} default encryption that it has in the snapshot. Encrypted objects stay so, but plain objects and new uploads do not get it.";
         }
 
         if (source.DefaultRetention is { } retention && IsWeaker(bucket.DefaultRetention, retention))

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authorization;
 using BleepStore.S3.Operations.Import;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Configurations;
@@ -17,6 +18,7 @@ internal sealed class RestoreDestination(
     PrincipalBinding binding,
     AclAdapter acls,
     CopiedPolicies policies,
+    CopiedDenials denials,
     TimeProvider time
 )
 {
@@ -41,7 +43,7 @@ internal sealed class RestoreDestination(
         var source = snapshot.Record;
         var name = settings.ToBucket ?? source.Name;
         var existing = await metadata.FindBucketAsync(name, cancellationToken);
-        var bucket = existing ?? await CreateAsync(source, name, settings.IsDryRun, report, cancellationToken);
+        var (bucket, notes) = existing is null ? await DescribeNewAsync(source, name, settings.IsDryRun, cancellationToken) : (existing, []);
         if (bucket.OwnerId != source.OwnerId && settings.ToBucket is null)
         {
             throw new BackupTargetException(
@@ -63,17 +65,19 @@ internal sealed class RestoreDestination(
             );
         }
 
+        var isSameStore = snapshot.Manifest.StoreId == metadata.StoreId;
+        var isOriginal = existing is not null && IsOriginal(snapshot, existing, isSameStore);
         if (!snapshot.IsReplacement)
         {
-            await CheckLimitsAsync(
-                source,
-                bucket,
-                isConfirmed: settings.ToBucket is not null,
-                report,
-                cancellationToken
-            );
+            notes.AddRange(await CheckLimitsAsync(source, bucket, settings, isSameStore, isOriginal, cancellationToken));
         }
 
+        if (existing is null && !settings.IsDryRun)
+        {
+            bucket = await CreateAsync(bucket, cancellationToken);
+        }
+
+        notes.ForEach(report.AddNote);
         foreach (var note in MissingSettings.Describe(source, bucket, isNew: existing is null))
         {
             report.AddNote(note);
@@ -105,67 +109,79 @@ internal sealed class RestoreDestination(
         }
 
         var principals = await policies.ReviewAsync(bucket, cancellationToken);
-        var isSameStore = snapshot.Manifest.StoreId == metadata.StoreId;
-        var review = new RestoreReview(acls, snapshot, bucket, isSameStore, principals, time.GetUtcNow());
+        var review = new RestoreReview(acls, snapshot, bucket, isSameStore, principals, time.GetUtcNow())
+        {
+            AllowsExposure = isOriginal || settings.AcceptsDifferences,
+        };
         return (existing is null && settings.IsDryRun ? null : bucket, review);
     }
 
-    // A setting that the original bucket lacks was removed on purpose. An application that re-created the bucket never knew the setting.
-    private async Task CheckLimitsAsync(
+    // The replacement of a lost record has the bucket's ID, but not its creation time.
+    private static bool IsOriginal(SnapshotBucket snapshot, BucketRecord bucket, bool isSameStore) =>
+        bucket.BucketId == snapshot.Record.BucketId
+        && (snapshot.IsReplacement ? isSameStore : bucket.CreatedAt == snapshot.Record.CreatedAt);
+
+    /// <summary>Returns the warnings about limits on access that the destination lacks.</summary>
+    /// <exception cref="BackupTargetException">The operator must accept the difference first.</exception>
+    private async Task<List<string>> CheckLimitsAsync(
         BucketRecord source,
         BucketRecord bucket,
-        bool isConfirmed,
-        BucketRestoreReport report,
+        BucketRestoreSettings settings,
+        bool isSameStore,
+        bool isOriginal,
         CancellationToken cancellationToken
     )
     {
-        var lacking = await FindLackingPolicyAsync(source, bucket, cancellationToken);
-        if (string.Join("; ", AccessLimits.ListMissing(source, bucket, lacking is not null)) is { Length: > 0 } missing)
+        var policy = await FindPolicyAsync(source, bucket.Name, cancellationToken);
+        var review = policy is null
+            ? new DenialReview(IsAnyMissing: false, [])
+            : await denials.ReviewAsync(policy, bucket, isSameStore, cancellationToken);
+        var limits = AccessLimits.ListMissing(source, bucket).ToList();
+        var missing = string.Join("; ", review.IsAnyMissing ? limits.Prepend("a Deny statement of the bucket policy") : limits);
+        List<string> problems =
+            missing.Length > 0 ? [$"Bucket {bucket.Name} lacks settings that limited access to the objects in the snapshot: {missing}."] : [];
+        problems.AddRange(review.Problems);
+        if (problems.Count == 0)
         {
-            // The snapshot may hold the only copy of the policy. A bucket with another name would reject it.
-            var policy =
-                lacking is not null && bucket.Name == source.Name
-                    ? $" The bucket policy in the snapshot is: {lacking}"
-                    : "";
-            var problem = $"lacks settings that limited access to the objects in the snapshot: {missing}.";
-            var isRecreated = bucket.BucketId != source.BucketId || bucket.CreatedAt != source.CreatedAt;
-            if (isRecreated && !isConfirmed)
-            {
-                throw new BackupTargetException(
-                    $"Bucket {bucket.Name} was created again, and {problem} Nothing was restored. "
-                        + $"Apply those settings first. To restore without them, pass --to-bucket {bucket.Name}.{policy}"
-                );
-            }
-
-            report.AddNote($"Warning: bucket {bucket.Name} {problem}{policy}");
+            return [];
         }
+
+        // The snapshot may hold the only copy of the policy.
+        var problem = string.Join(' ', problems);
+        var shown = review.IsAnyMissing || review.Problems.Length > 0
+            ? $" The bucket policy in the snapshot is: {await FormatAsync(policy!, cancellationToken)}"
+            : "";
+
+        // A setting that the original bucket lacks was removed on purpose. An application that re-created the bucket never knew the setting.
+        var isUnsafe = review.Problems.Length > 0 || (limits.Count > 0 && settings.ToBucket is null);
+        if (isUnsafe && !isOriginal && !settings.AcceptsDifferences)
+        {
+            throw new BackupTargetException(
+                $"{problem} Nothing was restored. Give the bucket those settings first, or pass --accept-differences.{shown}"
+            );
+        }
+
+        return [$"Warning: {problem}{shown}"];
     }
 
-    /// <summary>Returns the snapshot's policy as one line, if the bucket lacks one of its Deny statements.</summary>
-    private async Task<string?> FindLackingPolicyAsync(
-        BucketRecord source,
-        BucketRecord bucket,
-        CancellationToken cancellationToken
-    )
+    /// <summary>Returns the snapshot's policy in the form that a bucket of this store would keep.</summary>
+    private async Task<string?> FindPolicyAsync(BucketRecord source, string name, CancellationToken cancellationToken)
     {
         if (!source.Configurations.TryGetValue(BucketAccess.PolicyName, out var stored))
         {
             return null;
         }
 
-        // A user with the same ARN has another unique ID in another store.
-        var local = await binding.UnbindAsync(await RebindAsync(stored, cancellationToken), cancellationToken);
-        string[] present = bucket.Configurations.TryGetValue(BucketAccess.PolicyName, out var current)
-            ? [current, await binding.UnbindAsync(current, cancellationToken)]
-            : [];
-        if (!AccessLimits.LacksDenial([stored, PrincipalBinding.WithoutIds(stored), local], present))
-        {
-            return null;
-        }
-
-        // JSON has these characters only between its tokens.
-        return string.Concat(local.Split(['\r', '\n', '\t'], StringSplitOptions.TrimEntries));
+        // A copy under another name must stay as closed as the original, but is not meant to serve the original's clients.
+        var policy = name == source.Name ? stored : CopiedPolicies.WithoutAllows(CopiedPolicies.Rename(stored, source.Name, name));
+        return policy is null ? null : await RebindAsync(policy, cancellationToken);
     }
+
+    // JSON has these characters only between its tokens.
+    private async Task<string> FormatAsync(string policy, CancellationToken cancellationToken) =>
+        string.Concat(
+            (await binding.UnbindAsync(policy, cancellationToken)).Split(['\r', '\n', '\t'], StringSplitOptions.TrimEntries)
+        );
 
     private ValueTask<string> RebindAsync(string stored, CancellationToken cancellationToken) =>
         policies.RebindAsync(stored, ImmutableDictionary<string, string>.Empty, current: null, cancellationToken);
@@ -191,25 +207,14 @@ internal sealed class RestoreDestination(
         await metadata.ExecuteAsync(command, cancellationToken);
     }
 
-    // A resumed restore finds an existing bucket, and could not otherwise tell this block from one that the operator set.
-    private static BucketRecord MarkRestoredBlock(BucketRecord bucket)
-    {
-        if (PublicAccessBlock.ForBucket(bucket) is not { BlockPublicAcls: true, IgnorePublicAcls: false })
-        {
-            return bucket;
-        }
+    private static BucketRecord MarkRestoredBlock(BucketRecord bucket) =>
+        PublicAccessBlock.ForBucket(bucket) is { BlockPublicAcls: true, IgnorePublicAcls: false } ? RestoredBlock.AddTo(bucket) : bucket;
 
-        const string Name = ObjectVersions.ImportConfiguration;
-        var history = BucketImportState.WithRestoredBlock(bucket.Configurations.GetValueOrDefault(Name));
-        return bucket with { Configurations = bucket.Configurations.SetItem(Name, history) };
-    }
-
-    /// <summary>Returns the new bucket, which a dry run does not store.</summary>
-    private async Task<BucketRecord> CreateAsync(
+    /// <summary>Returns the bucket to create, and the notes about it.</summary>
+    private async Task<(BucketRecord Bucket, List<string> Notes)> DescribeNewAsync(
         BucketRecord source,
         string name,
         bool isDryRun,
-        BucketRestoreReport report,
         CancellationToken cancellationToken
     )
     {
@@ -222,33 +227,35 @@ internal sealed class RestoreDestination(
 
         // Always omit the lifecycle rules, because they could expire the objects as they arrive.
         string[] omitted = [LifecycleConfiguration.Document.Name, .. name == source.Name ? [] : TiedToName];
-        var bucket = source with { Name = name, Configurations = source.Configurations.RemoveRange(omitted) };
-        if (bucket.Configurations.TryGetValue(BucketAccess.PolicyName, out var policy))
+        var settings = source.Configurations.RemoveRange(omitted);
+        if (await FindPolicyAsync(source, name, cancellationToken) is { } policy)
         {
-            var rebound = await RebindAsync(policy, cancellationToken);
-            bucket = bucket with { Configurations = bucket.Configurations.SetItem(BucketAccess.PolicyName, rebound) };
+            settings = settings.SetItem(BucketAccess.PolicyName, policy);
         }
 
+        var bucket = source with { Name = name, Configurations = settings };
         var scope = acls.ScopeOf(bucket) with { HasBlockOfSource = true };
         var (acl, changes) = await acls.AdaptAsync(source.Acl, scope, cancellationToken);
-        bucket = MarkRestoredBlock(bucket with { Acl = acl });
-        if (!isDryRun)
+        var without = string.Join(", ", omitted.Where(source.Configurations.ContainsKey).Except(settings.Keys));
+        List<string> notes =
+        [
+            $"{(isDryRun ? "Would create" : "Created")} bucket {name}{(without.Length > 0 ? $" without these settings: {without}" : "")}.",
+            .. changes.Select(change => $"Warning: the ACL of bucket {name} differs from the snapshot. {change.Message}"),
+        ];
+        if (name != source.Name && settings.ContainsKey(BucketAccess.PolicyName))
         {
-            await metadata.ExecuteAsync(
-                new CreateBucket { Time = time.GetUtcNow(), Bucket = bucket },
-                cancellationToken
-            );
-            bucket = await metadata.FindBucketAsync(name, cancellationToken)
-                ?? throw new BackupTargetException($"Bucket {name} was deleted during the restore.");
+            notes.Add($"The policy of bucket {name} has only the Deny statements of the snapshot's policy.");
         }
 
-        var without = string.Join(", ", omitted.Where(source.Configurations.ContainsKey));
-        report.AddNote(
-            $"{(isDryRun ? "Would create" : "Created")} bucket {name}{(without.Length > 0 ? $" without these settings: {without}" : "")}."
-        );
-        changes.ForEach(change =>
-            report.AddNote($"Warning: the ACL of bucket {name} differs from the snapshot. {change.Message}")
-        );
-        return bucket;
+        return (MarkRestoredBlock(bucket with { Acl = acl }), notes);
+    }
+
+    // The checks have passed for this record, and not for a bucket that a client has created since.
+    private async Task<BucketRecord> CreateAsync(BucketRecord bucket, CancellationToken cancellationToken)
+    {
+        var outcome = await metadata.ExecuteAsync(new CreateBucket { Time = time.GetUtcNow(), Bucket = bucket }, cancellationToken);
+        var created = outcome.IsDone ? await metadata.FindBucketAsync(bucket.Name, cancellationToken) : null;
+        return created
+            ?? throw new BackupTargetException($"A client created or deleted bucket {bucket.Name} during the restore. Run the restore again.");
     }
 }

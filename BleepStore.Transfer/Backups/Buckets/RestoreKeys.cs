@@ -9,9 +9,10 @@ using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Transfer.Backups.Buckets;
 
-/// <summary>Makes sure that this store can decrypt a restored object.</summary>
+/// <summary>Makes sure that this store can decrypt a restored object, and encrypts a plain one as its destination requires.</summary>
 internal sealed class RestoreKeys(
     ObjectKeys keys,
+    EncryptionRules rules,
     EncryptionSettings settings,
     RootKey rootKey,
     IMetadataStore metadata
@@ -29,6 +30,32 @@ internal sealed class RestoreKeys(
         var secret = SnapshotRootKey.FindSecret(root, rootKey);
         return await new CarriedKeys(source.Repository).FindAsync(id, secret, cancellationToken);
     }
+
+    /// <summary>Returns a new data key if a version is plain and its destination has a default encryption.</summary>
+    /// <exception cref="BackupTargetException">The bucket's key is unavailable.</exception>
+    public async Task<ObjectEncryption?> CreateDefaultAsync(ObjectRecord version, BucketRecord bucket, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return version is { Encryption: null, IsDeleteMarker: false } ? await rules.ForBucketAsync(bucket, cancellationToken) : null;
+        }
+        catch (S3Exception e)
+        {
+            throw new BackupTargetException($"Failed to apply the default encryption of bucket {bucket.Name}. {e.Message}", e);
+        }
+    }
+
+    /// <summary>Returns whether the restore of a version gives it the encryption that a stored copy has.</summary>
+    public bool KeepsEncryption(ObjectRecord copy, ObjectRecord version, BucketRecord bucket) =>
+        version.Encryption switch
+        {
+            null => copy.Encryption is null || rules.IsBucketDefault(bucket, copy.Encryption),
+
+            // The server does not store SSE-C keys, so only identical records are known to have the same key.
+            { Mode: EncryptionMode.SseC } => copy.Encryption == version.Encryption,
+            { Mode: EncryptionMode.SseS3 } => copy.Encryption?.Mode == EncryptionMode.SseS3,
+            var kms => (kms.Mode, kms.KeyId) == (copy.Encryption?.Mode, copy.Encryption?.KeyId),
+        };
 
     /// <summary>
     /// Returns the encryption record to store. The record contains the object's data key in wrapped (encrypted) form. If this store's

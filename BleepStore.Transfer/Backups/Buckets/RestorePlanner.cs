@@ -25,7 +25,7 @@ internal readonly record struct RestoreStep(
 );
 
 /// <summary>Compares a version in a snapshot with the store's versions of the same object, and decides what to write.</summary>
-internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reader, StorageTiers tiers)
+internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reader, RestoreKeys keys, StorageTiers tiers)
 {
     /// <summary>
     /// Returns the writes to perform. <c>IsConflict</c> is true if fully restoring the version would replace data that differs from the
@@ -77,7 +77,7 @@ internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reade
         {
             if (HasSameContent(copy, version) && await IsCorruptAsync(copy, cancellationToken))
             {
-                if (!overwrite && !HasSameEncryption(copy, version))
+                if (!overwrite && !keys.KeepsEncryption(copy, version, bucket))
                 {
                     return (steps, true);
                 }
@@ -121,23 +121,12 @@ internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reade
             return false;
         }
 
-        var isSameAsSnapshot = HasSameContent(hidden, version) && HasSameEncryption(hidden, version);
+        var isSameAsSnapshot = HasSameContent(hidden, version) && keys.KeepsEncryption(hidden, version, bucket);
         return !isSameAsSnapshot;
     }
 
     private static bool HasSameContent(ObjectRecord x, ObjectRecord y) =>
         (x.IsDeleteMarker, x.ETag, x.Size) == (y.IsDeleteMarker, y.ETag, y.Size);
-
-    // The server does not store SSE-C keys. Two SSE-C objects are therefore known to use the same key only if their encryption records
-    // are identical.
-    private static bool HasSameEncryption(ObjectRecord x, ObjectRecord y) =>
-        x.Encryption?.Mode == y.Encryption?.Mode
-        && x.Encryption?.Mode switch
-        {
-            EncryptionMode.SseC => x.Encryption == y.Encryption,
-            null or EncryptionMode.SseS3 => true,
-            _ => x.Encryption?.KeyId == y.Encryption?.KeyId,
-        };
 
     // If a client deletes the version while this method reads it, the method returns true. That is harmless: the repair command finds that
     // the version no longer exists and does nothing.

@@ -1,6 +1,5 @@
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Operations.Import;
-using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Acl;
 using BleepStore.S3.Rules.Configurations;
 using BleepStore.S3.Rules.Copies;
@@ -41,6 +40,17 @@ internal sealed class RestoreReview
         _review = new AccessReview(before, _destination, findings, now);
     }
 
+    /// <summary>True for the original bucket, whose current settings are the operator's choice, and if the operator accepts an exposure.</summary>
+    public required bool AllowsExposure { get; init; }
+
+    /// <summary>Returns false, and counts the version, if its copy would give the public more access than the snapshot did.</summary>
+    public bool Admit(ObjectRecord version, AdaptedAcl copy, bool isCurrent)
+    {
+        var exposures = AllowsExposure ? [] : _review.ListExposures(version, copy.Acl, isCurrent, becomesCurrent: isCurrent);
+        exposures.ForEach(exposure => _review.AddExposure(exposure, version.Key));
+        return exposures.Count == 0;
+    }
+
     /// <summary>Returns the owner and ACL that a version gets in the destination.</summary>
     public ValueTask<AdaptedAcl> AdaptAsync(ObjectRecord version, CancellationToken cancellationToken)
     {
@@ -70,7 +80,6 @@ internal sealed class RestoreReview
         }
 
         var isOriginal = bucket.BucketId == source.BucketId && bucket.CreatedAt == source.CreatedAt;
-        var history = bucket.Configurations.GetValueOrDefault(ObjectVersions.ImportConfiguration);
-        return isOriginal || block.IgnorePublicAcls || BucketImportState.HasRestoredBlock(history);
+        return isOriginal || block.IgnorePublicAcls || RestoredBlock.IsOn(bucket);
     }
 }

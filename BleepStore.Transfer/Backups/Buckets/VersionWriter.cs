@@ -26,6 +26,9 @@ internal sealed class VersionWriter(
     TimeProvider time
 )
 {
+    /// <summary>The key with which to encrypt a plain version. Its compressed data is expanded first.</summary>
+    public DataKey? NewKey { get; init; }
+
     /// <summary>Returns how many bytes <see cref="WriteAsync"/> writes to a bucket.</summary>
     public static long CountBytes(SnapshotVersion source, BucketRecord destination)
     {
@@ -43,7 +46,7 @@ internal sealed class VersionWriter(
         CancellationToken cancellationToken
     )
     {
-        var compresses = BucketCompression.IsOn(await metadata.FindBucketAsync(bucket.Name, cancellationToken));
+        var compresses = NewKey is null && BucketCompression.IsOn(await metadata.FindBucketAsync(bucket.Name, cancellationToken));
         var outcome = await TryWriteAsync(source, step, compresses, cancellationToken);
         return outcome.Status == WriteStatus.PreconditionFailed
             ? await TryWriteAsync(source, step, keepsCompression: false, cancellationToken)
@@ -184,8 +187,8 @@ internal sealed class VersionWriter(
             version.StorageClass,
             content,
             length,
-            isPart: !(isCurrentObject && isPlain),
-            dataKey: null,
+            isPart: !(isCurrentObject && isPlain && NewKey is null),
+            NewKey,
             cancellationToken
         );
         var keySalt = DataKey.PinBlobId(segment.KeySalt, new BlobId(segment.FirstBlobId));

@@ -3,6 +3,7 @@ export const descriptions = {
   // Any store
   access_log_delivery: 'Writes access logs to their target buckets.',
   backup: 'Takes the scheduled backups.',
+  bucket_migration: 'Converts bucket records that an earlier release stored.',
   certificate_renewal: 'Loads the TLS certificate when its files change.',
   compression: 'Compresses or expands the files of buckets that have the setting.',
   copy_check: 'Reports what a moved or restored store holds back until it is claimed.',
@@ -19,7 +20,7 @@ export const descriptions = {
   orphan_cleanup: 'Removes data that a crash left behind.',
   ownership_renewal: 'Confirms that the storage belongs to this store.',
   pack_compaction: 'Frees the space of deleted small files.',
-  removal_log_trimming: 'Trims the history of permanent deletions that a rewind uses.',
+  removal_log_trimming: 'Trims the history of permanent deletions that a rewind or an import uses.',
   replication: 'Copies changes to replication destinations.',
   scrub: 'Reads all data on a schedule to find corruption.',
   upload_expiration: 'Aborts uploads that were abandoned.',
