@@ -120,7 +120,7 @@ resource storage 'Microsoft.Storage/storageAccounts@2024-01-01' = {
   }
 }
 
-resource vault 'Microsoft.KeyVault/vaults@2024-11-01' = {
+resource vault 'Microsoft.KeyVault/vaults@2026-02-01' = {
   name: 'kv-${suffix}'
   location: location
   properties: { tenantId: tenant().tenantId, sku: { family: 'A', name: 'standard' }, enableRbacAuthorization: true, enablePurgeProtection: true }
@@ -128,21 +128,21 @@ resource vault 'Microsoft.KeyVault/vaults@2024-11-01' = {
 
 // azd generates new values on each workstation. They must not replace the credentials in use or the key that encrypts the store.
 @onlyIfNotExists()
-resource rootKeySecret 'Microsoft.KeyVault/vaults/secrets@2024-11-01' = {
+resource rootKeySecret 'Microsoft.KeyVault/vaults/secrets@2026-02-01' = {
   parent: vault
   name: 'root-key'
   properties: { value: rootKey }
 }
 
 @onlyIfNotExists()
-resource accessKeySecret 'Microsoft.KeyVault/vaults/secrets@2024-11-01' = {
+resource accessKeySecret 'Microsoft.KeyVault/vaults/secrets@2026-02-01' = {
   parent: vault
   name: 'access-key'
   properties: { value: accessKey }
 }
 
 @onlyIfNotExists()
-resource secretKeySecret 'Microsoft.KeyVault/vaults/secrets@2024-11-01' = {
+resource secretKeySecret 'Microsoft.KeyVault/vaults/secrets@2026-02-01' = {
   parent: vault
   name: 'secret-key'
   properties: { value: secretKey }
