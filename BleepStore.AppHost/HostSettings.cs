@@ -52,7 +52,7 @@ internal sealed record HostSettings
     /// <summary>The container runtime, and the choice between it and local processes.</summary>
     public required ContainerSettings Containers { get; init; }
 
-    /// <summary>The Azure deployment to publish, or null if not specified.</summary>
+    /// <summary>The Azure deployment that the user has confirmed, or null.</summary>
     public string? AzureDeployment { get; private init; }
 
     /// <summary>Whether the AppHost is publishing a manifest instead of running.</summary>

@@ -20,7 +20,7 @@ internal static class Profiles
         if (!All.Contains(name, StringComparer.Ordinal))
             throw new SettingException($"Unknown profile '{name}'. Available profiles: {string.Join(", ", All)}.");
 
-        return !isPublishing || name is Embedded or Events
+        return !isPublishing || name is Embedded
             ? name
             : throw new SettingException(
                 $"The '{name}' profile runs locally and cannot be published. Omit --profile to publish the deployment in docs/deploy/azure.md."

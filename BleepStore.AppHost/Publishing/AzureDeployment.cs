@@ -1,38 +1,35 @@
 namespace BleepStore.AppHost.Publishing;
 
-/// <summary>
-/// Selects the Azure deployment to publish: stateless (the default) or single-volume. The two share no data. If a single-volume azd
-/// environment exists, the user must therefore choose explicitly, so that the environment is not switched by accident.
-/// </summary>
+/// <summary>Keeps an azd environment that stores its data on a volume from being switched to an empty stateless deployment by accident.</summary>
 internal static class AzureDeployment
 {
-    public const string Stateless = "stateless";
-    public const string SingleVolume = "single-volume";
+    private const string Stateless = "stateless";
 
-    // When azd provisions the server's file share, it saves a variable with this prefix in the environment's .env file.
+    // When azd provisions a server's file share, it saves a variable with this prefix in the environment's .env file.
     private const string VolumeOutput = "SERVICE_BLEEPSTORE_VOLUME_";
 
-    /// <summary>Returns <see cref="Stateless"/> or <see cref="SingleVolume"/>.</summary>
+    /// <summary>Checks that the stateless deployment may be published.</summary>
     /// <param name="settings">The AppHost's settings.</param>
     /// <param name="azdDirectory">The <c>.azure</c> directory, where azd stores its environments.</param>
-    /// <exception cref="SettingException">The setting is invalid, or the user must choose a deployment.</exception>
-    public static string Select(HostSettings settings, string azdDirectory) =>
-        (settings.AzureDeployment, settings.Profile) switch
+    /// <exception cref="SettingException">The setting is invalid, or the user must confirm the deployment.</exception>
+    public static void Check(HostSettings settings, string azdDirectory)
+    {
+        if (settings.AzureDeployment is not (null or Stateless))
         {
-            (SingleVolume, _) or (null, Profiles.Events) => SingleVolume,
-            (Stateless, Profiles.Events) => throw new SettingException(
-                $"The '{Stateless}' deployment has no brokers. Omit --profile, and add your own event targets to app.bicep."
-            ),
-            (null, _) when FindVolumeEnvironment(azdDirectory) is { } name => throw new SettingException(
-                $"The azd environment '{name}' stores its data on a volume, which the default deployment does not use. "
-                    + $"Set the environment variable AZURE__DEPLOYMENT to {SingleVolume} to update '{name}', "
-                    + $"or to {Stateless} to deploy another azd environment. See docs/deploy/azure.md."
-            ),
-            (null or Stateless, _) => Stateless,
-            _ => throw new SettingException(
-                $"Invalid value '{settings.AzureDeployment}' for azure:deployment. Use {Stateless} or {SingleVolume}."
-            ),
-        };
+            throw new SettingException(
+                $"Invalid value '{settings.AzureDeployment}' for azure:deployment. The only deployment is {Stateless}. "
+                    + "To move data from a volume, see docs/deploy/azure.md."
+            );
+        }
+
+        if (settings.AzureDeployment is null && FindVolumeEnvironment(azdDirectory) is { } name)
+        {
+            throw new SettingException(
+                $"The azd environment '{name}' stores its data on a volume, and cannot be updated. To deploy another azd environment, "
+                    + $"set the environment variable AZURE__DEPLOYMENT to {Stateless}. To move the data, see docs/deploy/azure.md."
+            );
+        }
+    }
 
     // azd does not tell the AppHost which environment is being deployed, so check every environment.
     private static string? FindVolumeEnvironment(string azdDirectory) =>

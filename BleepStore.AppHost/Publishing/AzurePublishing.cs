@@ -15,11 +15,8 @@ internal static class AzurePublishing
         // By default, Aspire makes a project trust forwarded headers from any client. The server must trust them only from the addresses in
         // server.trusted_proxies.
         server.DisableForwardedHeaders();
-        var deployment = AzureDeployment.Select(
-            settings,
-            Path.GetFullPath("../.azure", server.ApplicationBuilder.AppHostDirectory)
-        );
-        return deployment == AzureDeployment.Stateless ? server.PublishAsStateless() : server.PublishWithVolume();
+        AzureDeployment.Check(settings, Path.GetFullPath("../.azure", server.ApplicationBuilder.AppHostDirectory));
+        return server.PublishAsStateless();
     }
 
     private static Server PublishAsStateless(this Server server)
@@ -94,32 +91,6 @@ internal static class AzurePublishing
             .WithSetting("metadata.engine", "postgres")
             .WithSetting("storage.backend", "azure");
     }
-
-    /// <summary>
-    /// Publishes the single-volume deployment. Do not rename the resource or the volume, because azd derives the file share's name from
-    /// those names.
-    /// </summary>
-    private static Server PublishWithVolume(this Server server) =>
-        server
-            .WithHttpEndpoint(targetPort: 9001, name: "admin", env: "BLEEPSTORE__SERVER__ADMIN_PORT")
-            .WithEnvironment(
-                "BLEEPSTORE__AUTH__ACCESS_KEY",
-                server.ApplicationBuilder.AddParameter("access-key", secret: true)
-            )
-            .WithEnvironment(
-                "BLEEPSTORE__AUTH__SECRET_KEY",
-                server.ApplicationBuilder.AddParameter("secret-key", secret: true)
-            )
-            .WithSetting("server.host", "0.0.0.0")
-            .WithSetting("server.admin_host", "0.0.0.0")
-            .WithSetting("data", "/app/data")
-            // The volume is an Azure Files share.
-            .WithSetting("metadata.allow_network_file_system", "true")
-            .PublishAsDockerFile(container =>
-                container
-                    .WithDockerfile("Publishing", "single-volume.Dockerfile")
-                    .WithVolume("bleepstore-data", "/app/data")
-            );
 
     private static string AddSecret(
         this IDistributedApplicationBuilder builder,

@@ -28,10 +28,8 @@ internal static class Containers
 
     public static IResourceBuilder<ServiceContainer> AddKafka(this IDistributedApplicationBuilder builder, string name)
     {
-        var (host, port) = builder.ExecutionContext.IsPublishMode
-            ? (name, 9092)
-            : ("127.0.0.1", LoopbackPort.Allocate());
-        var address = $"{host}:{port}";
+        var port = LoopbackPort.Allocate();
+        var address = $"127.0.0.1:{port}";
         return builder
             .AddResource(new ServiceContainer(name, address))
             .WithImage(KafkaImage)

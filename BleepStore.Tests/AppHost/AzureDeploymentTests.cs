@@ -12,58 +12,21 @@ public sealed class AzureDeploymentTests : IDisposable
     [Fact]
     public void An_azd_environment_with_a_volume_requires_an_explicit_choice()
     {
-        Select().ShouldBe("stateless");
+        Check();
         AddEnvironment("new", "PLATFORM_VAULTURI=\"https://vault.example/\"");
-        Select().ShouldBe("stateless");
+        Check();
 
         AddEnvironment("old", "SERVICE_BLEEPSTORE_VOLUME_BLEEPSTOREDATA_NAME=\"bleepstore-bleepstoredata\"");
-        Should
-            .Throw<SettingException>(() => Select())
-            .Message.ShouldContain("AZURE__DEPLOYMENT to single-volume to update 'old'");
-        Select("--azure:deployment=single-volume").ShouldBe("single-volume");
-        Select("--azure:deployment=stateless").ShouldBe("stateless");
+        Should.Throw<SettingException>(() => Check()).Message.ShouldContain("'old' stores its data on a volume");
+        Check("--azure:deployment=stateless");
     }
 
     [Theory]
-    [InlineData("Use stateless or single-volume", "--azure:deployment=volume")]
+    [InlineData("The only deployment is stateless", "--azure:deployment=single-volume")]
     [InlineData("cannot be published", "--profile=full")]
-    [InlineData("has no brokers", "--profile=events", "--azure:deployment=stateless")]
-    public void An_unsupported_deployment_is_rejected(string message, params string[] arguments) =>
-        Should.Throw<SettingException>(() => Select(arguments)).Message.ShouldContain(message);
-
-    [Theory]
-    [Part(Parts.Processes)]
-    [InlineData("--azure:deployment=single-volume", null)]
-    [InlineData("--profile=events", "{redis.connectionString}")]
-    public async Task The_single_volume_deployment_keeps_its_volume_and_credentials(string argument, string? redis)
-    {
-        using var run = AppHostRun.Start(
-            argument,
-            "--publisher",
-            "manifest",
-            "--output-path",
-            _directory.Join("manifest.json")
-        );
-        await run.ExitedAsync();
-        run.ExitCode.ShouldBe(0, run.Log.ToString());
-
-        var resources = JsonNode.Parse(
-            await File.ReadAllTextAsync(_directory.Join("manifest.json"), TestContext.Current.CancellationToken)
-        )!["resources"]!;
-        resources["platform"].ShouldBeNull();
-        var server = resources["bleepstore"]!;
-        server["volumes"]!
-            .ToJsonString()
-            .ShouldBe("""[{"name":"bleepstore-data","target":"/app/data","readOnly":false}]""");
-        server["bindings"]!
-            .AsObject()
-            .Select(binding => (binding.Key, (int)binding.Value!["targetPort"]!, binding.Value["external"] is not null))
-            .ShouldBe([("s3", 9000, true), ("admin", 9001, false)]);
-        ((string?)server["env"]!["BLEEPSTORE__DATA"]).ShouldBe("/app/data");
-        ((string?)server["env"]!["BLEEPSTORE__AUTH__SECRET_KEY"]).ShouldBe("{secret-key.value}");
-        ((string?)server["env"]!["ConnectionStrings__redis"]).ShouldBe(redis);
-        File.Exists(_directory.Join((string)server["build"]!["dockerfile"]!)).ShouldBeTrue();
-    }
+    [InlineData("cannot be published", "--profile=events")]
+    public void An_unsupported_deployment_is_rejected(string message, string argument) =>
+        Should.Throw<SettingException>(() => Check(argument)).Message.ShouldContain(message);
 
     [Fact]
     [Part(Parts.Processes)]
@@ -90,8 +53,8 @@ public sealed class AzureDeploymentTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    private string Select(params string[] arguments) =>
-        AzureDeployment.Select(HostSettings.Read(["--publisher=manifest", .. arguments]), _directory.Join(".azure"));
+    private void Check(params string[] arguments) =>
+        AzureDeployment.Check(HostSettings.Read(["--publisher=manifest", .. arguments]), _directory.Join(".azure"));
 
     private void AddEnvironment(string name, string output)
     {
