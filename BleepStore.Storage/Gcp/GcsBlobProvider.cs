@@ -49,9 +49,7 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
         if (target.Blob is not null || Classes is not null)
         {
             // A simple media upload cannot carry the blob id or a storage class, so use a resumable upload.
-            var upload = await BeginUploadAsync(target, cancellationToken);
-            await upload.AddAsync(1, content, isLast: true, cancellationToken);
-            return await upload.CompleteAsync(cancellationToken);
+            return await PutResumableAsync(target, content, cancellationToken);
         }
 
         using var request = new HttpRequestMessage(HttpMethod.Post, UploadUri("media", target))
@@ -247,6 +245,22 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
                 $"{(int)response.StatusCode}: {text[..Math.Min(text.Length, 300)].ReplaceLineEndings(" ")}"
             );
         }
+    }
+
+    private async Task<string> PutResumableAsync(NewObject target, Part content, CancellationToken cancellationToken)
+    {
+        var upload = await BeginUploadAsync(target, cancellationToken);
+        try
+        {
+            await upload.AddAsync(1, content, isLast: true, cancellationToken);
+        }
+        catch (ProviderRequestException e) when (e.Fault.Kind == FaultKind.NotFound)
+        {
+            // The service has dropped the session. The only part is still in memory, so a retry can start another one.
+            throw new ProviderRequestException(FaultKind.Transient, e.Message);
+        }
+
+        return await upload.CompleteAsync(cancellationToken);
     }
 
     private static FaultKind KindOf(HttpStatusCode status, string? message) =>
