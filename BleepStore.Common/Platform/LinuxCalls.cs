@@ -12,8 +12,8 @@ internal static partial class LinuxCalls
     public const int NotPermitted = 1;
     public const int NotFound = 2;
     public const int Interrupted = 4;
-    public const int InputOutputError = 5;
     public const int WouldBlock = 11;
+    public const int OutOfMemory = 12;
     public const int AccessDenied = 13;
     public const int AlreadyExists = 17;
     public const int CrossDevice = 18;

@@ -89,10 +89,13 @@ public sealed class FileSystemFaultTests : IDisposable
             Should.Throw<StorageFullException>(() => file.TryWriteDirect(block.Span, 8192));
             faults.Fail("direct", _directory.Path, LinuxCalls.QuotaExceeded);
             Should.Throw<StorageFullException>(() => file.TryWriteDirect(block.Span, 8192));
-            faults.Fail("direct", _directory.Path);
-            Should
-                .Throw<IOException>(() => file.TryWriteDirect(block.Span, 8192))
-                .HResult.ShouldBe(LinuxCalls.InputOutputError);
+
+            // Failing drives also return ENODATA, ETIMEDOUT and EREMOTEIO.
+            foreach (var error in (int[])[FaultLibrary.InputOutputError, 61, 110, 121])
+            {
+                faults.Fail("direct", _directory.Path, error);
+                Should.Throw<IOException>(() => file.TryWriteDirect(block.Span, 8192)).HResult.ShouldBe(error);
+            }
 
             file.Write(TestBytes.Make(5001, offset: 8192), 8192);
             var stored = new byte[file.Length];
