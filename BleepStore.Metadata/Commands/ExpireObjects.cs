@@ -91,7 +91,10 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
     internal override CommandParts<ImmutableArray<WriteOutcome>>? Split(int rows) =>
         CommandParts.Of<Expiration, ImmutableArray<WriteOutcome>>(
             Expirations,
-            rows / (6 + ReplicationDestinations + (Expirations.Any(each => each.Version.ImportMark is not null) ? 2 : 0)),
+            rows
+                / (
+                    6 + ReplicationDestinations + (Expirations.Any(each => each.Version.ImportMark is not null) ? 2 : 0)
+                ),
             Event,
             (part, intent) => this with { Expirations = part, Event = intent },
             CommandParts.Concat
@@ -196,7 +199,10 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
         if (bucket.Versioning != VersioningState.Unversioned)
         {
             var needsRecord = current.ImportMark is not null && bucket.Versioning == VersioningState.Suspended;
-            var replaced = needsRecord && !current.IsNull ? transaction.FindVersion(BucketId, current.Key, ObjectRecord.NullVersion) : current;
+            var replaced =
+                needsRecord && !current.IsNull
+                    ? transaction.FindVersion(BucketId, current.Key, ObjectRecord.NullVersion)
+                    : current;
             var marker = transaction.PutMarker(
                 bucket,
                 current.Key,
@@ -227,7 +233,12 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
         };
     }
 
-    private WriteOutcome Remove(IMetadataTransaction transaction, ObjectRecord version, ObjectRecord? current, ObjectRecord newest)
+    private WriteOutcome Remove(
+        IMetadataTransaction transaction,
+        ObjectRecord version,
+        ObjectRecord? current,
+        ObjectRecord newest
+    )
     {
         if (!transaction.TryRemove(BucketId, version, current, Time, bypassesGovernance: false))
         {

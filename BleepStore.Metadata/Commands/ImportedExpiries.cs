@@ -31,7 +31,10 @@ internal static class ImportedExpiries
         DateTimeOffset time
     )
     {
-        if (version.ImportMark is not null && (newest.ImportMark is not null || transaction.IsExpiryMarker(bucketId, newest)))
+        if (
+            version.ImportMark is not null
+            && (newest.ImportMark is not null || transaction.IsExpiryMarker(bucketId, newest))
+        )
         {
             transaction.Log(bucketId, version, time);
         }
@@ -76,10 +79,20 @@ internal static class ImportedExpiries
     private static bool IsExpiryMarker(this IMetadataTransaction transaction, long bucketId, ObjectRecord version) =>
         NeedsRecord(version) ? transaction.FindProperty(NameOf(bucketId, version)) is not null : HasExpiryRank(version);
 
-    private static bool NeedsRecord(ObjectRecord version) => version is { IsDeleteMarker: true, IsNull: true, ImportMark: null };
+    private static bool NeedsRecord(ObjectRecord version) =>
+        version is { IsDeleteMarker: true, IsNull: true, ImportMark: null };
 
-    private static bool HasExpiryRank(ObjectRecord version) => version.ImportMark is null && PromoteReplica.IsExpiration(version);
+    private static bool HasExpiryRank(ObjectRecord version) =>
+        version.ImportMark is null && PromoteReplica.IsExpiration(version);
 
-    private static void Log(this IMetadataTransaction transaction, long bucketId, ObjectRecord version, DateTimeOffset time) =>
-        transaction.AddProperty(NameOf(bucketId, version), time.ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture));
+    private static void Log(
+        this IMetadataTransaction transaction,
+        long bucketId,
+        ObjectRecord version,
+        DateTimeOffset time
+    ) =>
+        transaction.AddProperty(
+            NameOf(bucketId, version),
+            time.ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture)
+        );
 }

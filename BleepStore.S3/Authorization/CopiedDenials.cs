@@ -88,7 +88,9 @@ internal sealed partial class CopiedDenials(IMetadataStore metadata, PrincipalBi
     {
         var conditions = statement.Conditions.Select(condition =>
             $"{condition.Operator} {condition.Key} "
-            + Join(condition.Values.Select(value => NamesCaller(condition) ? WithoutNumbers(value.Source) : value.Source))
+            + Join(
+                condition.Values.Select(value => NamesCaller(condition) ? WithoutNumbers(value.Source) : value.Source)
+            )
         );
         return string.Join(
             '\0',
@@ -233,7 +235,9 @@ internal sealed partial class CopiedDenials(IMetadataStore metadata, PrincipalBi
             {
                 var identities = metadata
                     .EnumerateIdentitiesAsync(account.Id, IdentityKind.User, after: null, cancellationToken)
-                    .Concat(metadata.EnumerateIdentitiesAsync(account.Id, IdentityKind.Role, after: null, cancellationToken));
+                    .Concat(
+                        metadata.EnumerateIdentitiesAsync(account.Id, IdentityKind.Role, after: null, cancellationToken)
+                    );
                 await foreach (var identity in identities)
                 {
                     if (FileSystemName.MatchesSimpleExpression(pattern, identity.Name))
@@ -259,7 +263,9 @@ internal sealed partial class CopiedDenials(IMetadataStore metadata, PrincipalBi
     private static bool MayAllow(PolicyStatement statement, string bucket)
     {
         var arn = BucketPolicyRules.Arn(bucket, key: null);
-        return statement.Effect == PolicyEffect.Allow && MayMatch(statement.Actions, "s3:") && MayMatch(statement.Resources, arn + "/");
+        return statement.Effect == PolicyEffect.Allow
+            && MayMatch(statement.Actions, "s3:")
+            && MayMatch(statement.Resources, arn + "/");
 
         bool MayMatch(PolicyPatterns? patterns, string prefix) =>
             patterns is not { IsNegated: false }

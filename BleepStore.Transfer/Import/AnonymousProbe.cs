@@ -53,7 +53,11 @@ internal sealed class AnonymousProbe(ImportRun run, BucketMapping mapping, Remot
     }
 
     /// <summary>Returns a version without its public grants if the source does not honor them.</summary>
-    public async Task<ObjectRecord> AdjustAsync(RemoteVersion listed, ObjectRecord version, CancellationToken cancellationToken)
+    public async Task<ObjectRecord> AdjustAsync(
+        RemoteVersion listed,
+        ObjectRecord version,
+        CancellationToken cancellationToken
+    )
     {
         // If the policy publishes the version too, a response says nothing about its ACL.
         if (!AclRules.IsPublic(version.Acl) || _certain?.Find(version, listed.IsLatest) != PublicThrough.Acl)
@@ -76,7 +80,8 @@ internal sealed class AnonymousProbe(ImportRun run, BucketMapping mapping, Remot
         return version with { Acl = AclRules.WithoutPublic(version.Acl) };
     }
 
-    private static bool IsAnonymous(PublicThrough access) => (access & (PublicThrough.Policy | PublicThrough.Acl)) != PublicThrough.None;
+    private static bool IsAnonymous(PublicThrough access) =>
+        (access & (PublicThrough.Policy | PublicThrough.Acl)) != PublicThrough.None;
 
     // AWS serves no SSE-KMS object to an anonymous client, so such a refusal says nothing about other objects.
     private static bool UsesKms(ObjectRecord version) => version.Encryption?.Mode == EncryptionMode.SseKms;
@@ -90,7 +95,12 @@ internal sealed class AnonymousProbe(ImportRun run, BucketMapping mapping, Remot
             run.Time.GetUtcNow()
         );
 
-    private Task<bool?> AskOnceAsync(int attempt, RemoteVersion listed, bool usesKms, CancellationToken cancellationToken)
+    private Task<bool?> AskOnceAsync(
+        int attempt,
+        RemoteVersion listed,
+        bool usesKms,
+        CancellationToken cancellationToken
+    )
     {
         lock (_lock)
         {
@@ -120,7 +130,11 @@ internal sealed class AnonymousProbe(ImportRun run, BucketMapping mapping, Remot
     }
 
     /// <summary>Finds an object that the policy publishes. Prefers one that no ACL publishes too.</summary>
-    private async Task<RemoteVersion?> FindPublishedAsync(PublicAccess certain, string prefix, CancellationToken cancellationToken)
+    private async Task<RemoteVersion?> FindPublishedAsync(
+        PublicAccess certain,
+        string prefix,
+        CancellationToken cancellationToken
+    )
     {
         RemoteVersion? found = null;
         var candidates = source
@@ -137,7 +151,8 @@ internal sealed class AnonymousProbe(ImportRun run, BucketMapping mapping, Remot
             await foreach (var listed in candidates)
             {
                 var version = await TryDescribeAsync(listed, cancellationToken);
-                var access = version is null || UsesKms(version) ? PublicThrough.None : certain.Find(version, isCurrent: true);
+                var access =
+                    version is null || UsesKms(version) ? PublicThrough.None : certain.Find(version, isCurrent: true);
                 if (access == PublicThrough.Policy)
                 {
                     return listed;
@@ -204,7 +219,12 @@ internal sealed class AnonymousProbe(ImportRun run, BucketMapping mapping, Remot
             return true;
         }
         catch (S3CallException e)
-            when (e is { IsRefusal: true, Status: HttpStatusCode.BadRequest or HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden })
+            when (e
+                    is {
+                        IsRefusal: true,
+                        Status: HttpStatusCode.BadRequest or HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden
+                    }
+            )
         {
             return false;
         }
@@ -212,7 +232,10 @@ internal sealed class AnonymousProbe(ImportRun run, BucketMapping mapping, Remot
         {
             if (!isOptional)
             {
-                Note("not checked", "The source did not answer an anonymous request, so its settings decide what is public here.");
+                Note(
+                    "not checked",
+                    "The source did not answer an anonymous request, so its settings decide what is public here."
+                );
             }
 
             return null;

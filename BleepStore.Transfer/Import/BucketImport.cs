@@ -48,7 +48,8 @@ internal sealed class BucketImport(
     /// Returns the checkpoint that tells later runs which versions were imported. Returns null if this run cannot tell why the target lacks a
     /// version: a user may have deleted it, or it may never have been imported. Later runs must not take such a version for imported.
     /// </summary>
-    public ImportCheckpoint? FindCheckpoint(string scope) => _hasUnconfirmedDeletions ? null : _ledger.ToCheckpoint(scope);
+    public ImportCheckpoint? FindCheckpoint(string scope) =>
+        _hasUnconfirmedDeletions ? null : _ledger.ToCheckpoint(scope);
 
     public async Task CopyAsync(CancellationToken cancellationToken)
     {
@@ -178,7 +179,11 @@ internal sealed class BucketImport(
 
     private async Task RevealAsync(KeyPlan plan, CancellationToken cancellationToken)
     {
-        if (plan.Versions is not [var served, ..] || !(served.State == VersionState.Present || served.IsCopied) || served.IsWithheld)
+        if (
+            plan.Versions is not [var served, ..]
+            || !(served.State == VersionState.Present || served.IsCopied)
+            || served.IsWithheld
+        )
         {
             return;
         }
@@ -187,13 +192,17 @@ internal sealed class BucketImport(
         {
             if (await expirations.RevealAsync(plan, gate, cancellationToken))
             {
-                var reason = "A lifecycle rule had expired the copy, but the source still serves it, and it is no longer due.";
+                var reason =
+                    "A lifecycle rule had expired the copy, but the source still serves it, and it is no longer due.";
                 _progress.Report(count: null, "unexpired", Subject(served.Source), reason);
             }
         }
         catch (Exception e) when (RemoteFailures.IsFailure(e, cancellationToken))
         {
-            _progress.NotPreserved(Subject(served.Source), $"The copy may have expired here. {RemoteFailures.Describe(e)}");
+            _progress.NotPreserved(
+                Subject(served.Source),
+                $"The copy may have expired here. {RemoteFailures.Describe(e)}"
+            );
         }
     }
 
@@ -239,13 +248,18 @@ internal sealed class BucketImport(
     /// Returns true if the first pass should skip a version that the target lacks, because a user may have deleted it from the target.
     /// </summary>
     private bool IsSkipped(VersionPlan version) =>
-        version is { State: VersionState.Missing, IsRevived: false } && _ledger.Covers(version.Source) && !run.Options.RecopiesDeleted;
+        version is { State: VersionState.Missing, IsRevived: false }
+        && _ledger.Covers(version.Source)
+        && !run.Options.RecopiesDeleted;
 
     private async Task<bool> TryCopyAsync(KeyPlan plan, VersionPlan version, CancellationToken cancellationToken)
     {
         if (!plan.Admit(version))
         {
-            _progress.NotCopied(Subject(version.Source), "It would become current in place of a newer version that was not copied.");
+            _progress.NotCopied(
+                Subject(version.Source),
+                "It would become current in place of a newer version that was not copied."
+            );
             return false;
         }
 

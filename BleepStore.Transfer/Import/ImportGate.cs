@@ -7,7 +7,12 @@ namespace BleepStore.Transfer.Import;
 /// Withholds a version whose copy would be public, lack its lock or get another key, unless the operator has accepted that. Each check throws
 /// <see cref="InvalidDataException"/> before anything is written.
 /// </summary>
-internal sealed class ImportGate(BucketMapping mapping, ImportReview review, HiddenLocks hiddenLocks, ImportProgress progress)
+internal sealed class ImportGate(
+    BucketMapping mapping,
+    ImportReview review,
+    HiddenLocks hiddenLocks,
+    ImportProgress progress
+)
 {
     /// <summary>Checks that the source has shown a version's whole lock.</summary>
     public async Task RequireKnownLockAsync(VersionPlan plan, ObjectLock shown, CancellationToken cancellationToken)
@@ -23,7 +28,9 @@ internal sealed class ImportGate(BucketMapping mapping, ImportReview review, Hid
         var dropsHold = imported is { Hold.Length: > 0 } && shown.LegalHold == LegalHold.Unset;
         if (dropsRetention || dropsHold)
         {
-            throw new InvalidDataException("The credentials can no longer read its lock, so the copy was left as it is.");
+            throw new InvalidDataException(
+                "The credentials can no longer read its lock, so the copy was left as it is."
+            );
         }
 
         WithholdUnlessAccepted(

@@ -55,7 +55,11 @@ internal sealed class ImportReview
     }
 
     /// <summary>Returns what the public could do only with the copy of a version that the copier has read.</summary>
-    public async Task<List<string>> ListExposuresAsync(VersionPlan plan, bool isCopied, CancellationToken cancellationToken)
+    public async Task<List<string>> ListExposuresAsync(
+        VersionPlan plan,
+        bool isCopied,
+        CancellationToken cancellationToken
+    )
     {
         var original = plan.Original!;
         var copy = await PredictAsync(plan, original, isCopied, cancellationToken);

@@ -28,7 +28,11 @@ internal sealed class ImportStages(
     private readonly string _scope = ImportMark.Digest(run.Source.Address, mapping.Source, mapping.Prefix);
 
     /// <summary>Copies the bucket. Returns a callback that applies the lifecycle rules, access logging and quota.</summary>
-    public static async Task<Func<Task>> RunAsync(ImportRun run, BucketMapping mapping, CancellationToken cancellationToken)
+    public static async Task<Func<Task>> RunAsync(
+        ImportRun run,
+        BucketMapping mapping,
+        CancellationToken cancellationToken
+    )
     {
         var source = await RemoteBucket.OpenAsync(run.Source, mapping.Source, mapping.Prefix, cancellationToken);
         var target = new TargetBucket(run.Target, mapping.Target);
@@ -68,7 +72,9 @@ internal sealed class ImportStages(
         finally
         {
             gate.Report();
-            locks.Describe().ForEach(text => run.Progress.Report(count: null, "warning", $"bucket {mapping.Target}", text));
+            locks
+                .Describe()
+                .ForEach(text => run.Progress.Report(count: null, "warning", $"bucket {mapping.Target}", text));
         }
 
         await ApplyAsync(CreateRequest([]) with { Checkpoint = import.FindCheckpoint(_scope) }, cancellationToken);
@@ -128,7 +134,8 @@ internal sealed class ImportStages(
                 );
     }
 
-    private static string? RulesOf(SettingsResponse bucket) => bucket.Access?.Settings.GetValueOrDefault(ImportedSetting.Lifecycle);
+    private static string? RulesOf(SettingsResponse bucket) =>
+        bucket.Access?.Settings.GetValueOrDefault(ImportedSetting.Lifecycle);
 
     /// <summary>Asks what the bucket would be like with these settings and the source's lifecycle rules. Writes nothing.</summary>
     private Task<SettingsResponse> PreviewAsync(IEnumerable<string> names, CancellationToken cancellationToken)
@@ -180,7 +187,10 @@ internal sealed class ImportStages(
             // MinIO applies a bucket policy only to anonymous requests, and the copies of such a bucket are private.
             return source.IsMinio || source.Endpoint.IsDrives
                 ? []
-                : ["The bucket policy could not be read, and may have a Deny. The credentials need s3:GetBucketPolicy."];
+                :
+                [
+                    "The bucket policy could not be read, and may have a Deny. The credentials need s3:GetBucketPolicy.",
+                ];
         }
 
         string[] unreviewed = ["The target server runs an earlier release, which cannot tell whether a Deny applies."];

@@ -106,7 +106,11 @@ internal sealed record KeyPlan(List<VersionPlan> Versions, List<StoredVersion> U
             .Values.Where(stored => ImportMark.Parse(stored.Mark)?.Bucket == origin.Bucket)
             .OrderBy(stored => stored.Order)
             .ToList();
-        return new KeyPlan(plans, unlisted) { HidingOrder = FindHidingOrder(plans, pair.Target.Except(unlisted)), Target = pair.Target, };
+        return new KeyPlan(plans, unlisted)
+        {
+            HidingOrder = FindHidingOrder(plans, pair.Target.Except(unlisted)),
+            Target = pair.Target,
+        };
     }
 
     /// <summary>Prepares a version for its turn. Returns false if its copy would take the place of a newer one that was withheld.</summary>

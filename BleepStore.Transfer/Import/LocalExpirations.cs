@@ -11,9 +11,17 @@ namespace BleepStore.Transfer.Import;
 /// or the rules may have changed at the source, or it may have become current again.
 /// </summary>
 /// <param name="preview">The target bucket with the lifecycle rules that it has after the import.</param>
-internal sealed class LocalExpirations(ImportRun run, RemoteBucket source, TargetBucket target, SettingsResponse preview)
+internal sealed class LocalExpirations(
+    ImportRun run,
+    RemoteBucket source,
+    TargetBucket target,
+    SettingsResponse preview
+)
 {
-    private readonly LifecycleConfiguration? _rules = preview.Access?.Settings.GetValueOrDefault(ImportedSetting.Lifecycle) is { } document
+    private readonly LifecycleConfiguration? _rules = preview.Access?.Settings.GetValueOrDefault(
+        ImportedSetting.Lifecycle
+    )
+        is { } document
         ? LifecycleConfiguration.Document.Read(document)
         : null;
 
@@ -33,7 +41,15 @@ internal sealed class LocalExpirations(ImportRun run, RemoteBucket source, Targe
             if (ledger.Covers(version.Source) && await HasExpiredAsync(version, cancellationToken))
             {
                 var isNeeded = index == 0 && await IsNeededAsync(plan, cancellationToken);
-                plan.Versions[index] = isNeeded ? version with { IsRevived = true } : version with { State = VersionState.Expired };
+                plan.Versions[index] = isNeeded
+                    ? version with
+                    {
+                        IsRevived = true,
+                    }
+                    : version with
+                    {
+                        State = VersionState.Expired,
+                    };
             }
         }
     }
@@ -47,7 +63,12 @@ internal sealed class LocalExpirations(ImportRun run, RemoteBucket source, Targe
 
         // A rule may have acted on the outdated state of the key after the listing.
         var mayBeHidden = (served.IsCopied || served.IsUpdated) && _rules is not null && plan.Target.Count > 0;
-        if (!HasRecords || served.Original is not { IsDeleteMarker: false } original || !(isHidden || mayBeHidden) || IsDue(original))
+        if (
+            !HasRecords
+            || served.Original is not { IsDeleteMarker: false } original
+            || !(isHidden || mayBeHidden)
+            || IsDue(original)
+        )
         {
             return false;
         }
@@ -57,14 +78,18 @@ internal sealed class LocalExpirations(ImportRun run, RemoteBucket source, Targe
             await gate.RequireSafeChangeAsync(served, cancellationToken);
         }
 
-        return run.Options.IsDryRun ? isHidden : (await SendAsync(ImportProtocol.Reveal, original, cancellationToken)).IsRevealed;
+        return run.Options.IsDryRun
+            ? isHidden
+            : (await SendAsync(ImportProtocol.Reveal, original, cancellationToken)).IsRevealed;
     }
 
     private async Task<bool> HasExpiredAsync(VersionPlan version, CancellationToken cancellationToken) =>
         version.State switch
         {
             VersionState.Outdated => version.Stored is { IsExpiryMarker: true },
-            VersionState.Missing => (await SendAsync(ImportProtocol.Describe, version.Source.ToRecord(), cancellationToken)).HasExpired,
+            VersionState.Missing => (
+                await SendAsync(ImportProtocol.Describe, version.Source.ToRecord(), cancellationToken)
+            ).HasExpired,
             _ => false,
         };
 
@@ -96,9 +121,13 @@ internal sealed class LocalExpirations(ImportRun run, RemoteBucket source, Targe
 
     private bool IsDue(ObjectRecord current) =>
         _rules is not null
-        && LifecycleEvaluator.FindExpiration(_rules, current, new LifecycleCalendar(preview.LifecycleDay.GetValueOrDefault()))?.At
-            <= run.Time.GetUtcNow();
+        && LifecycleEvaluator
+            .FindExpiration(_rules, current, new LifecycleCalendar(preview.LifecycleDay.GetValueOrDefault()))
+            ?.At <= run.Time.GetUtcNow();
 
     private Task<VersionResponse> SendAsync(string action, ObjectRecord version, CancellationToken cancellationToken) =>
-        target.Line.RunAsync(() => target.SendAsync(action, new VersionRequest(version), content: null, cancellationToken), cancellationToken);
+        target.Line.RunAsync(
+            () => target.SendAsync(action, new VersionRequest(version), content: null, cancellationToken),
+            cancellationToken
+        );
 }

@@ -9,7 +9,12 @@ namespace BleepStore.Transfer.Import;
 /// </summary>
 /// <param name="target">The key's versions in the target.</param>
 /// <param name="unmatched">Those among them that the source does not list.</param>
-internal sealed class VersionPlacement(List<StoredVersion> target, List<StoredVersion> unmatched, DateTimeOffset now, TimeSpan clockLead)
+internal sealed class VersionPlacement(
+    List<StoredVersion> target,
+    List<StoredVersion> unmatched,
+    DateTimeOffset now,
+    TimeSpan clockLead
+)
 {
     // Versions with the same timestamp get order values this far apart, so that other versions can be inserted between them later.
     private const long Gap = 16;
@@ -37,7 +42,10 @@ internal sealed class VersionPlacement(List<StoredVersion> target, List<StoredVe
             var plan = plans[index];
             if (plan is { Order: 0, State: not VersionState.Occupied })
             {
-                var order = Math.Max(Math.Min(plan.Source.LastModified.UtcTicks - clockLead.Ticks, now.UtcTicks), previous + Gap);
+                var order = Math.Max(
+                    Math.Min(plan.Source.LastModified.UtcTicks - clockLead.Ticks, now.UtcTicks),
+                    previous + Gap
+                );
                 order = index == 0 ? Math.Max(order, FindFloor(plan, order)) : order;
                 var ceiling = Math.Min(limits[index], FindCeiling(plan, previous));
                 plans[index] = plan with { Order = Take(order, ceiling) };
@@ -62,7 +70,11 @@ internal sealed class VersionPlacement(List<StoredVersion> target, List<StoredVe
     // No listing says whether the source's marker is an expiration, so it ranks like one: with the version that it hides there.
     private long FindCeiling(VersionPlan plan, long previous) =>
         _writtenHere
-            .Where(stored => plan.Source.IsDeleteMarker && stored is { IsDeleteMarker: false, IsReplica: false } && stored.Order > previous)
+            .Where(stored =>
+                plan.Source.IsDeleteMarker
+                && stored is { IsDeleteMarker: false, IsReplica: false }
+                && stored.Order > previous
+            )
             .Select(stored => stored.Order - 1)
             .Append(long.MaxValue)
             .Min();

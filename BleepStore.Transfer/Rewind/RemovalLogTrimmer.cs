@@ -76,12 +76,21 @@ internal sealed class RemovalLogTrimmer(IMetadataStore metadata, Heartbeat heart
     private async Task DiscardOldExpiriesAsync(CancellationToken cancellationToken)
     {
         var now = time.GetUtcNow();
-        await foreach (var rows in metadata.EnumeratePropertiesAsync(ImportedExpiries.Root, after: null, cancellationToken).Chunk(PageSize))
+        await foreach (
+            var rows in metadata
+                .EnumeratePropertiesAsync(ImportedExpiries.Root, after: null, cancellationToken)
+                .Chunk(PageSize)
+        )
         {
-            var old = rows.Where(row => now - ImportedExpiries.TimeOf(row.Value) > Lifetime).Select(row => row.Key).ToList();
+            var old = rows.Where(row => now - ImportedExpiries.TimeOf(row.Value) > Lifetime)
+                .Select(row => row.Key)
+                .ToList();
             if (old.Count > 0)
             {
-                await metadata.ExecuteAsync(new DiscardProperties(ImportedExpiries.Root, [.. old]) { Time = now }, cancellationToken);
+                await metadata.ExecuteAsync(
+                    new DiscardProperties(ImportedExpiries.Root, [.. old]) { Time = now },
+                    cancellationToken
+                );
             }
 
             JobState.Current?.ReportProgress();

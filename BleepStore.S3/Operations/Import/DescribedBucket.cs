@@ -31,7 +31,12 @@ internal sealed record DescribedBucket(
         BucketTagging.Document.Name,
     ];
 
-    private static readonly ImmutableArray<string> Described = [.. Deciding, ImportedSetting.Quota, ImportedSetting.Lifecycle];
+    private static readonly ImmutableArray<string> Described =
+    [
+        .. Deciding,
+        ImportedSetting.Quota,
+        ImportedSetting.Lifecycle,
+    ];
 
     public bool IsCompressed { get; init; }
 

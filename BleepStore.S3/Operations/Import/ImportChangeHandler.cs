@@ -190,7 +190,12 @@ internal sealed class ImportChangeHandler(
             )
             {
                 Acl = version.IsDeleteMarker ? null : ImportedAcl.Format(version.Acl, bucket.OwnerId),
-                IsExpiryMarker = await ImportedExpiries.IsExpiryMarkerAsync(metadata, bucket.BucketId, version, cancellationToken),
+                IsExpiryMarker = await ImportedExpiries.IsExpiryMarkerAsync(
+                    metadata,
+                    bucket.BucketId,
+                    version,
+                    cancellationToken
+                ),
             };
             versions.Add(stored);
         }

@@ -11,14 +11,22 @@ namespace BleepStore.S3.Operations.Import;
 /// Makes a version that the source serves current again, by removing the delete markers that lifecycle rules put above it. Changes nothing if
 /// anything else is above the version, because a client wrote that.
 /// </summary>
-internal sealed class ImportRevealHandler(IMetadataStore metadata, TimeProvider time, IDeletionObserver? deletions = null) : IS3Handler
+internal sealed class ImportRevealHandler(
+    IMetadataStore metadata,
+    TimeProvider time,
+    IDeletionObserver? deletions = null
+) : IS3Handler
 {
     private const int PageSize = 8;
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
         var bucket = await ImportProtocol.GetBucketAsync(metadata, request, cancellationToken);
-        var markers = await ListHidingMarkersAsync(bucket, ImportProtocol.ReadVersion(request).Version, cancellationToken);
+        var markers = await ListHidingMarkersAsync(
+            bucket,
+            ImportProtocol.ReadVersion(request).Version,
+            cancellationToken
+        );
         foreach (var marker in markers)
         {
             var command = new ChangeImportedVersion
@@ -45,7 +53,11 @@ internal sealed class ImportRevealHandler(IMetadataStore metadata, TimeProvider 
         return ImportProtocol.Respond(response, ImportJson.Default.VersionResponse);
     }
 
-    private async Task<List<ObjectRecord>> ListHidingMarkersAsync(BucketRecord bucket, ObjectRecord wanted, CancellationToken cancellationToken)
+    private async Task<List<ObjectRecord>> ListHidingMarkersAsync(
+        BucketRecord bucket,
+        ObjectRecord wanted,
+        CancellationToken cancellationToken
+    )
     {
         var markers = new List<ObjectRecord>();
         var history = metadata

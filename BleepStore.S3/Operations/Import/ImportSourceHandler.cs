@@ -13,8 +13,11 @@ internal sealed class ImportSourceHandler(IMetadataStore metadata) : IS3Handler
         var bucket = await ImportProtocol.GetBucketAsync(metadata, request, cancellationToken);
         var sent = ImportProtocol.ReadVersion(request).Version;
         var stored = await metadata.FindVersionAsync(bucket.BucketId, sent.Key, sent.VersionId, cancellationToken);
-        var expiry = await metadata.FindPropertyAsync(ImportedExpiries.NameOf(bucket.BucketId, sent), cancellationToken);
-        var response = new VersionResponse([], UploadId: null) 
+        var expiry = await metadata.FindPropertyAsync(
+            ImportedExpiries.NameOf(bucket.BucketId, sent),
+            cancellationToken
+        );
+        var response = new VersionResponse([], UploadId: null)
         {
             KmsContext = stored?.Encryption?.Context,
             HasExpired = expiry is not null,

@@ -89,7 +89,12 @@ internal sealed class AccessReview(
 
     /// <summary>Returns a sentence for each thing that the public could do only with the copy of a version. Counts nothing.</summary>
     /// <param name="becomesCurrent">Whether the copy would be current, which an older version is if the newer ones are missing.</param>
-    public List<string> ListExposures(ObjectRecord original, AccessControlList acl, bool isCurrent, bool becomesCurrent) =>
+    public List<string> ListExposures(
+        ObjectRecord original,
+        AccessControlList acl,
+        bool isCurrent,
+        bool becomesCurrent
+    ) =>
         original.IsDeleteMarker
             ? []
             :

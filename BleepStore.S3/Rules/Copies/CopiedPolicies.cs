@@ -103,7 +103,8 @@ internal sealed partial class CopiedPolicies(IMetadataStore metadata, AccountDir
     public static string? WithoutPublic(string text) => Without(text, PublicAccess.IsPublic);
 
     /// <summary>Returns the Deny statements of a policy, or null if it has none.</summary>
-    public static string? WithoutAllows(string text) => Without(text, statement => statement.Effect == PolicyEffect.Allow);
+    public static string? WithoutAllows(string text) =>
+        Without(text, statement => statement.Effect == PolicyEffect.Allow);
 
     /// <summary>Returns whether a text, which need not be a valid policy, may have a Deny statement.</summary>
     public static bool MayDeny(string? text) => text?.Contains("\"Deny\"", StringComparison.OrdinalIgnoreCase) == true;
@@ -115,7 +116,8 @@ internal sealed partial class CopiedPolicies(IMetadataStore metadata, AccountDir
             {
                 var name = match.Value;
                 var isRenamed =
-                    FileSystemName.MatchesSimpleExpression(name, from) && !FileSystemName.MatchesSimpleExpression(name, to);
+                    FileSystemName.MatchesSimpleExpression(name, from)
+                    && !FileSystemName.MatchesSimpleExpression(name, to);
                 if (!isRenamed)
                 {
                     return name;

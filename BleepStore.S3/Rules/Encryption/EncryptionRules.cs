@@ -238,7 +238,10 @@ internal sealed class EncryptionRules(ObjectKeys keys, IKmsPermissions permissio
     public bool IsBucketDefault(BucketRecord bucket, EncryptionRecord? record) =>
         GetBucketDefault(bucket) is { } requested
         && requested.Mode == record?.Mode
-        && (record.Mode == EncryptionMode.SseS3 || record.KeyId == (requested.KeyId ?? ObjectKeys.GetDefaultKmsKeyId(settings)));
+        && (
+            record.Mode == EncryptionMode.SseS3
+            || record.KeyId == (requested.KeyId ?? ObjectKeys.GetDefaultKmsKeyId(settings))
+        );
 
     private EncryptionRequest? GetBucketDefault(BucketRecord bucket) =>
         EncryptionConfiguration.Document.Find(bucket) is { } bucketDefault ? FromConfiguration(bucketDefault)

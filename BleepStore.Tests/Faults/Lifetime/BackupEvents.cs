@@ -183,7 +183,11 @@ internal static class BackupEvents
             // The model's policies have only a Deny.
             if (restored.Settings.TryGetValue("policy", out var policy))
             {
-                var document = policy.Document.Replace($":::{saved.Name}/", $":::{RestoredBucket}/", StringComparison.Ordinal);
+                var document = policy.Document.Replace(
+                    $":::{saved.Name}/",
+                    $":::{RestoredBucket}/",
+                    StringComparison.Ordinal
+                );
                 restored.Settings["policy"] = policy with { Document = document };
             }
 

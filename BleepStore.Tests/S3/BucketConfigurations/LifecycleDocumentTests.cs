@@ -259,7 +259,10 @@ public sealed class LifecycleDocumentTests(MemoryApiHost fixture) : IClassFixtur
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
 
-        await PutAsync(bucket, "<Rule><Status>Enabled</Status><Filter><Tag><Key>a</Key></Tag></Filter>" + Days + "</Rule>");
+        await PutAsync(
+            bucket,
+            "<Rule><Status>Enabled</Status><Filter><Tag><Key>a</Key></Tag></Filter>" + Days + "</Rule>"
+        );
 
         (await bucket.SendAsync("GET", null, "lifecycle", [])).Text.ShouldMatch("<Key>a</Key><Value( ?/>|></Value>)");
     }

@@ -18,7 +18,11 @@ public sealed class GcsSessionTests
     public async Task An_upload_of_one_part_is_retried_if_its_session_is_lost(HttpStatusCode status, bool isRetried)
     {
         using var service = new StorageService(
-            new BaseClientService.Initializer { BaseUri = "http://127.0.0.1/storage/v1/", HttpClientFactory = new Sessions(status) }
+            new BaseClientService.Initializer
+            {
+                BaseUri = "http://127.0.0.1/storage/v1/",
+                HttpClientFactory = new Sessions(status),
+            }
         );
         await using var provider = new GcsBlobProvider(service, "bucket", "");
         var target = new NewObject("key") { Blob = new BlobId(0, 1, 1) };
@@ -37,7 +41,10 @@ public sealed class GcsSessionTests
 
         private sealed class Handler(HttpStatusCode status) : HttpMessageHandler
         {
-            protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+            protected override Task<HttpResponseMessage> SendAsync(
+                HttpRequestMessage request,
+                CancellationToken cancellationToken
+            ) =>
                 Task.FromResult(
                     new HttpResponseMessage(request.Method == HttpMethod.Post ? HttpStatusCode.OK : status)
                     {

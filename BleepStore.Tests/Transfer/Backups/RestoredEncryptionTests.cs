@@ -14,7 +14,10 @@ public sealed class RestoredEncryptionTests : BackupTest
     [Theory]
     [InlineData("AES256", EncryptionMode.SseS3)]
     [InlineData("aws:kms", EncryptionMode.SseKms)]
-    public async Task Plain_objects_of_every_layout_are_encrypted_and_can_be_repaired(string algorithm, EncryptionMode mode)
+    public async Task Plain_objects_of_every_layout_are_encrypted_and_can_be_repaired(
+        string algorithm,
+        EncryptionMode mode
+    )
     {
         await PutAsync("empty", length: 0);
         await PutAsync("inline", length: 100);
@@ -55,10 +58,17 @@ public sealed class RestoredEncryptionTests : BackupTest
     {
         var rule = new ServerSideEncryptionRule
         {
-            ServerSideEncryptionByDefault = new() { ServerSideEncryptionAlgorithm = new ServerSideEncryptionMethod(algorithm) },
+            ServerSideEncryptionByDefault = new()
+            {
+                ServerSideEncryptionAlgorithm = new ServerSideEncryptionMethod(algorithm),
+            },
         };
         return Server.Client.PutBucketEncryptionAsync(
-            new() { BucketName = Bucket, ServerSideEncryptionConfiguration = new() { ServerSideEncryptionRules = [rule] } },
+            new()
+            {
+                BucketName = Bucket,
+                ServerSideEncryptionConfiguration = new() { ServerSideEncryptionRules = [rule] },
+            },
             Token
         );
     }
@@ -67,7 +77,9 @@ public sealed class RestoredEncryptionTests : BackupTest
     {
         var report = new BucketRestoreReport(Target.Name, isDryRun: false);
         var run = new CheckRun("restore", TimeProvider.System.GetUtcNow());
-        await Server.Services.GetRequiredService<BucketRestore>().RunAsync(Target, new BucketRestoreSettings(Bucket), report, run, Token);
+        await Server
+            .Services.GetRequiredService<BucketRestore>()
+            .RunAsync(Target, new BucketRestoreSettings(Bucket), report, run, Token);
         run.Findings().ShouldBeEmpty();
         return report.ToResult();
     }

@@ -32,7 +32,9 @@ public sealed class CopiedDenialTests(CopyFixture fixture) : IClassFixture<CopyF
 
         var dryRun = await ImportAsync(1, Source, Target, _name, "--dry-run");
         var output = await ImportAsync(1, Source, Target, _name);
-        var refusal = await Should.ThrowAsync<BackupTargetException>(() => RestoreAsync(Source, Target, new BucketRestoreSettings(_name)));
+        var refusal = await Should.ThrowAsync<BackupTargetException>(() =>
+            RestoreAsync(Source, Target, new BucketRestoreSettings(_name))
+        );
 
         (await reader.S3Async("GET", $"/{_name}/salaries")).Code.ShouldBe("NoSuchBucket");
         output.ShouldMatch($"may be its successor.*--accept-differences {_name}");
@@ -65,8 +67,12 @@ public sealed class CopiedDenialTests(CopyFixture fixture) : IClassFixture<CopyF
         await CreateUserAsync(Target, hasAccess: true);
         await FillTargetAsync();
 
-        (await ImportAsync(1, Source, Target, _name)).ShouldMatch("would lack the Deny in statement 1.*holds other data");
-        await Should.ThrowAsync<BackupTargetException>(() => RestoreAsync(Source, Target, new BucketRestoreSettings(_name, ToBucket: _name)));
+        (await ImportAsync(1, Source, Target, _name)).ShouldMatch(
+            "would lack the Deny in statement 1.*holds other data"
+        );
+        await Should.ThrowAsync<BackupTargetException>(() =>
+            RestoreAsync(Source, Target, new BucketRestoreSettings(_name, ToBucket: _name))
+        );
         (await ImportFixture.ListAsync(Target.Client, _name)).ShouldBe(["trial"]);
 
         await SendAsync(Target, "PUT", $"/{_name}?policy", Deny(who));
@@ -108,9 +114,17 @@ public sealed class CopiedDenialTests(CopyFixture fixture) : IClassFixture<CopyF
         var (key, secret) = await root.CreateUserWithKeyAsync(_name);
         const string Policy =
             """{"Statement":[{"Effect":"Allow","Action":"s3:*","Resource":"*"},{"Effect":"Deny","Action":"s3:GetBucketPolicy","Resource":"*"}]}""";
-        (await root.IamAsync("PutUserPolicy", ("UserName", _name), ("PolicyName", "p"), ("PolicyDocument", Policy))).Ok();
+        (
+            await root.IamAsync("PutUserPolicy", ("UserName", _name), ("PolicyName", "p"), ("PolicyDocument", Policy))
+        ).Ok();
 
-        var output = await ImportFixture.RunAsync(1, ImportFixture.CreateEnvironment(key, secret, Target), Source.Endpoint, Target.Endpoint, $"s3://{_name}");
+        var output = await ImportFixture.RunAsync(
+            1,
+            ImportFixture.CreateEnvironment(key, secret, Target),
+            Source.Endpoint,
+            Target.Endpoint,
+            $"s3://{_name}"
+        );
 
         output.ShouldMatch("(?s)may have a Deny.*0 versions copied");
     }
@@ -132,7 +146,9 @@ public sealed class CopiedDenialTests(CopyFixture fixture) : IClassFixture<CopyF
 
     [Fact]
     public async Task The_option_must_name_a_bucket_of_the_import() =>
-        (await ImportAsync(2, Source, Target, _name, "--accept-differences", "other")).ShouldContain("not a bucket of this import");
+        (await ImportAsync(2, Source, Target, _name, "--accept-differences", "other")).ShouldContain(
+            "not a bucket of this import"
+        );
 
     [Theory]
     [InlineData("box", "new")]
@@ -166,8 +182,16 @@ public sealed class CopiedDenialTests(CopyFixture fixture) : IClassFixture<CopyF
     {
         var root = new QueryClient(server);
         var (key, secret) = await root.CreateUserWithKeyAsync(_name);
-        var policy = $$"""{"Statement":[{"Effect":"Allow","Action":"s3:Get*","Resource":"arn:aws:s3:::{{(hasAccess ? $"*{_name}" : "other")}}/*"}]}""";
-        (await root.IamAsync("PutUserPolicy", ("UserName", _name), ("PolicyName", "read"), ("PolicyDocument", policy))).Ok();
+        var policy =
+            $$"""{"Statement":[{"Effect":"Allow","Action":"s3:Get*","Resource":"arn:aws:s3:::{{(hasAccess ? $"*{_name}" : "other")}}/*"}]}""";
+        (
+            await root.IamAsync(
+                "PutUserPolicy",
+                ("UserName", _name),
+                ("PolicyName", "read"),
+                ("PolicyDocument", policy)
+            )
+        ).Ok();
         return new QueryClient(server, key, secret);
     }
 }

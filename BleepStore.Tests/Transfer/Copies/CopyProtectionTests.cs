@@ -58,7 +58,10 @@ public sealed class CopyProtectionTests(CopyFixture fixture) : IClassFixture<Cop
         )
         {
             string[] accepted = protection == "BucketOwnerEnforced" ? ["--accept-differences", bucket] : [];
-            ShouldDescribe(await ImportAsync(isLost ? 1 : 0, Source, target, bucket, [.. options, .. accepted]), expected);
+            ShouldDescribe(
+                await ImportAsync(isLost ? 1 : 0, Source, target, bucket, [.. options, .. accepted]),
+                expected
+            );
         }
 
         (await ListPublicAsync(target, bucket)).ShouldBe(expected);
@@ -277,7 +280,9 @@ public sealed class CopyProtectionTests(CopyFixture fixture) : IClassFixture<Cop
             $$"""{"Statement":{"Effect":"Allow","Principal":"*","Action":"s3:*","Resource":["arn:aws:s3:::{{bucket}}","arn:aws:s3:::{{bucket}}/*"]} }""";
         await SendAsync(target, "PUT", $"/{bucket}?policy", policy);
 
-        await Should.ThrowAsync<BackupTargetException>(() => RestoreAsync(Source, target, new BucketRestoreSettings(bucket)));
+        await Should.ThrowAsync<BackupTargetException>(() =>
+            RestoreAsync(Source, target, new BucketRestoreSettings(bucket))
+        );
         var notes = await RestoreAsync(Source, target, new BucketRestoreSettings(bucket) { AcceptsDifferences = true });
 
         notes.ShouldContain($"{Exposed}. This affects 1 version, such as: private");

@@ -34,7 +34,9 @@ public sealed class RestoredBlockTests(CopyFixture fixture) : IClassFixture<Copy
 
         await RestoreAsync(Source, fixture[Default], new BucketRestoreSettings(_name));
 
-        (await new QueryClient(fixture[Default]).S3Async("DELETE", $"/{_name}/key?versionId=None")).Status.ShouldBe(400);
+        (await new QueryClient(fixture[Default]).S3Async("DELETE", $"/{_name}/key?versionId=None")).Status.ShouldBe(
+            400
+        );
     }
 
     [Theory]
@@ -45,14 +47,24 @@ public sealed class RestoredBlockTests(CopyFixture fixture) : IClassFixture<Copy
         false,
         """{"Source":"a","Settings":{"acl":"b"},"Checkpoints":[]}"""
     )]
-    public async Task The_migration_keeps_only_a_history_that_the_bucket_needs(string before, bool hasForeignId, string? after)
+    public async Task The_migration_keeps_only_a_history_that_the_bucket_needs(
+        string before,
+        bool hasForeignId,
+        string? after
+    )
     {
         await CreateBucketAsync(Source, _name);
         await SendAsync(Source, "PUT", $"/{_name}/local", "text");
         if (hasForeignId)
         {
             await using var other = await ScriptedSource.StartAsync(_name, new ScriptedVersion(1, "text"));
-            await ImportFixture.RunAsync(0, ImportFixture.CreateEnvironment("any", "any", Source), other.Url, Source.Endpoint, $"s3://{_name}");
+            await ImportFixture.RunAsync(
+                0,
+                ImportFixture.CreateEnvironment("any", "any", Source),
+                other.Url,
+                Source.Endpoint,
+                $"s3://{_name}"
+            );
         }
 
         await SetHistoryAsync(before);
@@ -67,7 +79,8 @@ public sealed class RestoredBlockTests(CopyFixture fixture) : IClassFixture<Copy
     }
 
     [Fact]
-    public void A_history_with_only_the_old_mark_confirms_no_import() => BucketImportState.IsUnconfirmed(OnlyMark).ShouldBeTrue();
+    public void A_history_with_only_the_old_mark_confirms_no_import() =>
+        BucketImportState.IsUnconfirmed(OnlyMark).ShouldBeTrue();
 
     private async Task<BucketRecord> GetBucketAsync() =>
         (await Source.Services.GetRequiredService<IMetadataStore>().FindBucketAsync(_name, Token))!;

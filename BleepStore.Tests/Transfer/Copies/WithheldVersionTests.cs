@@ -53,7 +53,12 @@ public sealed class WithheldVersionTests(ImportFixture fixture) : IClassFixture<
             "Condition":{"StringEquals":{"s3:ExistingObjectTag/a":"b"}}}}
             """;
         await SendAsync(Target, "PUT", "/tags?policy", Policy);
-        await SendAsync(Source, "PUT", "/tags/key?tagging", "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>");
+        await SendAsync(
+            Source,
+            "PUT",
+            "/tags/key?tagging",
+            "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>"
+        );
 
         await fixture.RunAsync(1, "tags");
 
@@ -72,7 +77,9 @@ public sealed class WithheldVersionTests(ImportFixture fixture) : IClassFixture<
 
         (await ImportFixture.ListAsync(Target.Client, "keys")).ShouldBe(["plain"]);
         await fixture.RunAsync(0, "keys", "--accept-differences", "keys");
-        (await Target.Client.GetObjectMetadataAsync("keys", "kms", Token)).ServerSideEncryptionMethod.Value.ShouldBe("aws:kms");
+        (await Target.Client.GetObjectMetadataAsync("keys", "kms", Token)).ServerSideEncryptionMethod.Value.ShouldBe(
+            "aws:kms"
+        );
     }
 
     [Fact]
@@ -94,7 +101,9 @@ public sealed class WithheldVersionTests(ImportFixture fixture) : IClassFixture<
 
         failure.Message.ShouldMatch("skips 2 versions.*--accept-differences");
         report.ToResult().Notes.ShouldContain(note => note.EndsWith("such as: public/key", StringComparison.Ordinal));
-        (await Source.Client.ListVersionsAsync("restores-site", Token)).Versions.ShouldHaveSingleItem().Key.ShouldBe("other");
+        (await Source.Client.ListVersionsAsync("restores-site", Token))
+            .Versions.ShouldHaveSingleItem()
+            .Key.ShouldBe("other");
     }
 
     [Fact]

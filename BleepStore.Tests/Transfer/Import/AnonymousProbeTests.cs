@@ -33,7 +33,10 @@ public sealed class AnonymousProbeTests(ImportPair pair) : IClassFixture<ImportP
     [InlineData("bucket ACL", null)]
     [InlineData("object ACL", HttpStatusCode.NotImplemented)]
     [InlineData("policy", HttpStatusCode.NotImplemented)]
-    public async Task The_settings_decide_if_the_source_serves_the_request_or_gives_no_answer(string grant, HttpStatusCode? status)
+    public async Task The_settings_decide_if_the_source_serves_the_request_or_gives_no_answer(
+        string grant,
+        HttpStatusCode? status
+    )
     {
         var (bucket, path) = await PublishAsync(grant);
 
@@ -60,7 +63,10 @@ public sealed class AnonymousProbeTests(ImportPair pair) : IClassFixture<ImportP
     [Fact]
     public async Task A_refusal_does_not_remove_a_conditional_statement()
     {
-        var (bucket, _) = await PublishAsync("policy", ""","Condition":{"StringLike":{"aws:Referer":"https://example.com/*"}}""");
+        var (bucket, _) = await PublishAsync(
+            "policy",
+            ""","Condition":{"StringLike":{"aws:Referer":"https://example.com/*"}}"""
+        );
 
         (await pair.ImportAsync(bucket)).Output.ShouldNotContain(Refused);
 
@@ -74,7 +80,9 @@ public sealed class AnonymousProbeTests(ImportPair pair) : IClassFixture<ImportP
         await pair.Source.SendAsync("PUT", $"{bucket}/page", "text");
         (await pair.ImportAsync(bucket)).Output.ShouldBeEmpty();
 
-        (await pair.ImportAsync(bucket, HttpStatusCode.OK)).Output.ShouldMatch("serves objects such as page.*bucket public add");
+        (await pair.ImportAsync(bucket, HttpStatusCode.OK)).Output.ShouldMatch(
+            "serves objects such as page.*bucket public add"
+        );
 
         (await pair.Target.IsPublicAsync($"{bucket}/page")).ShouldBeFalse();
     }
@@ -99,7 +107,8 @@ public sealed class AnonymousProbeTests(ImportPair pair) : IClassFixture<ImportP
 
         if (grant == "policy")
         {
-            var policy = $$"""{"Statement":[{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::{{bucket}}/z/*"{{condition}} }]}""";
+            var policy =
+                $$"""{"Statement":[{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::{{bucket}}/z/*"{{condition}} }]}""";
             await pair.Source.SendAsync("PUT", $"{bucket}?policy", policy);
         }
 

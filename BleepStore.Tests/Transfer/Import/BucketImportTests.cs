@@ -203,7 +203,9 @@ public sealed class BucketImportTests(ImportFixture fixture) : IClassFixture<Imp
         await Target.PutBucketAsync("blocked", Token);
         await PutAsync(Target, "blocked", "local", "local");
 
-        (await fixture.RunAsync(1, "blocked", "--accept-differences", "blocked")).ShouldContain("Public ACL grants were dropped");
+        (await fixture.RunAsync(1, "blocked", "--accept-differences", "blocked")).ShouldContain(
+            "Public ACL grants were dropped"
+        );
 
         (await fixture.Target.CreateHttpClient().GetAsync("blocked/secret", Token)).StatusCode.ShouldBe(
             HttpStatusCode.Forbidden

@@ -148,7 +148,12 @@ public sealed class ExpiryBetweenImportsTests(ImportPair pair) : IClassFixture<I
         {
             pair.Advance(TimeSpan.FromDays(days));
             await Target.Server.RunJobAsync("removal_log_trimming");
-            var records = await metadata.ListPropertiesAsync(ImportedExpiries.Root, after: null, limit: 1, TestContext.Current.CancellationToken);
+            var records = await metadata.ListPropertiesAsync(
+                ImportedExpiries.Root,
+                after: null,
+                limit: 1,
+                TestContext.Current.CancellationToken
+            );
             records.Length.ShouldBe(isKept ? 1 : 0);
         }
     }
@@ -159,7 +164,10 @@ public sealed class ExpiryBetweenImportsTests(ImportPair pair) : IClassFixture<I
     {
         await CreateAsync(versioning);
         var random = new Random(seed);
-        var keys = Enumerable.Range(0, 6).Select(number => new KeyModel(FormattableString.Invariant($"{_bucket}/{number}"), isShared: number < 2)).ToArray();
+        var keys = Enumerable
+            .Range(0, 6)
+            .Select(number => new KeyModel(FormattableString.Invariant($"{_bucket}/{number}"), isShared: number < 2))
+            .ToArray();
         await ImportAsync();
         for (var round = 0; round < 8; round++)
         {
@@ -171,7 +179,10 @@ public sealed class ExpiryBetweenImportsTests(ImportPair pair) : IClassFixture<I
             var (output, _) = await pair.ImportAsync(_bucket);
             foreach (var key in keys)
             {
-                await CheckAsync(key, FormattableString.Invariant($"Seed {seed}, round {round}: {string.Join(", ", key.Steps)}\n{output}"));
+                await CheckAsync(
+                    key,
+                    FormattableString.Invariant($"Seed {seed}, round {round}: {string.Join(", ", key.Steps)}\n{output}")
+                );
                 key.Steps.Add("import");
             }
         }
@@ -181,7 +192,21 @@ public sealed class ExpiryBetweenImportsTests(ImportPair pair) : IClassFixture<I
     {
         pair.Advance(TimeSpan.FromSeconds(2));
         var body = pair.Now.ToString("O", CultureInfo.InvariantCulture);
-        string[] actions = ["put", "put draft", "put draft", "tag", "untag", "delete", "undo", "expire", "expire here", "expire here", "put here", "delete here"];
+        string[] actions =
+        [
+            "put",
+            "put draft",
+            "put draft",
+            "tag",
+            "untag",
+            "delete",
+            "undo",
+            "expire",
+            "expire here",
+            "expire here",
+            "put here",
+            "delete here",
+        ];
         var action = actions[random.Next(actions.Length - (key.IsShared ? 0 : 2))];
         key.Record(action, body);
         if (action.StartsWith("expire", StringComparison.Ordinal))
@@ -208,7 +233,9 @@ public sealed class ExpiryBetweenImportsTests(ImportPair pair) : IClassFixture<I
 
     private async Task DeleteNewestAsync(string path)
     {
-        var listing = S3Documents.Parse((await Source.SendAsync("GET", $"{_bucket}?versions?prefix={path.Split('/')[1]}"))!);
+        var listing = S3Documents.Parse(
+            (await Source.SendAsync("GET", $"{_bucket}?versions?prefix={path.Split('/')[1]}"))!
+        );
         if (listing.Elements().FirstOrDefault(entry => entry.Text("IsLatest") == "true") is { } newest)
         {
             await Source.SendAsync("DELETE", $"{path}?versionId={newest.Text("VersionId")}");
@@ -232,7 +259,9 @@ public sealed class ExpiryBetweenImportsTests(ImportPair pair) : IClassFixture<I
         }
 
         var written = DateTimeOffset.Parse(original, CultureInfo.InvariantCulture);
-        (await Source.SendAsync("GET", $"{key.Path}?tagging")).ShouldNotBeNull().ShouldContain("draft", customMessage: history);
+        (await Source.SendAsync("GET", $"{key.Path}?tagging"))
+            .ShouldNotBeNull()
+            .ShouldContain("draft", customMessage: history);
         LifecycleCalendar.Real.DueAt(written, DraftDays).ShouldBeLessThanOrEqualTo(pair.Now, history);
     }
 

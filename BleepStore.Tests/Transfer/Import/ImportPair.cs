@@ -43,7 +43,11 @@ public sealed class ImportPair : IAsyncLifetime
         await Source.SendAsync("PUT", name);
         if (versioning.Length > 0)
         {
-            await Source.SendAsync("PUT", $"{name}?versioning", $"<VersioningConfiguration><Status>{versioning}</Status></VersioningConfiguration>");
+            await Source.SendAsync(
+                "PUT",
+                $"{name}?versioning",
+                $"<VersioningConfiguration><Status>{versioning}</Status></VersioningConfiguration>"
+            );
         }
 
         return name;
@@ -79,14 +83,29 @@ public sealed class ImportPair : IAsyncLifetime
         public TestServer Server => server;
 
         public S3Endpoint Connect(HttpMessageHandler handler) =>
-            new("The server", _ => server.Endpoint, server.Region, new BasicAWSCredentials(server.AccessKey, server.SecretKey), handler, time);
+            new(
+                "The server",
+                _ => server.Endpoint,
+                server.Region,
+                new BasicAWSCredentials(server.AccessKey, server.SecretKey),
+                handler,
+                time
+            );
 
         /// <summary>Sends a request to <c>BUCKET[/KEY][?NAME[=VALUE]]</c>. Returns the response's body, or null if the key is missing.</summary>
-        public async Task<string?> SendAsync(string method, string path, string? body = null, params (string, string)[] headers)
+        public async Task<string?> SendAsync(
+            string method,
+            string path,
+            string? body = null,
+            params (string, string)[] headers
+        )
         {
             var parts = path.Split('?');
             var names = parts[0].Split('/', 2);
-            var query = parts.Skip(1).Select(text => text.Split('=')).Select(pair => (pair[0], (string?)(pair.ElementAtOrDefault(1) ?? "")));
+            var query = parts
+                .Skip(1)
+                .Select(text => text.Split('='))
+                .Select(pair => (pair[0], (string?)(pair.ElementAtOrDefault(1) ?? "")));
             var document = body is null ? null : Encoding.UTF8.GetBytes(body);
             var checksum = Convert.ToBase64String(SHA256.HashData(document ?? []));
             var call = new S3Call(new HttpMethod(method), names[0], names.ElementAtOrDefault(1), [.. query])
@@ -126,7 +145,10 @@ public sealed class ImportPair : IAsyncLifetime
 
         public int Count => _count;
 
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
         {
             if (!request.Headers.NonValidated.Contains("Authorization"))
             {

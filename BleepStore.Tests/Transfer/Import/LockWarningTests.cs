@@ -78,7 +78,9 @@ public sealed class LockWarningTests(ImportFixture fixture) : IClassFixture<Impo
 
         (await RunAsMoverAsync(1)).ShouldMatch("not copied: partial/secret/key.*--accept-differences partial");
         (await ListAsync(Target, Bucket)).ShouldBe(["open"]);
-        (await RunAsMoverAsync(0, "--accept-differences", Bucket)).ShouldContain("cannot read the locks of 1 version, such as secret/key");
+        (await RunAsMoverAsync(0, "--accept-differences", Bucket)).ShouldContain(
+            "cannot read the locks of 1 version, such as secret/key"
+        );
         (await RunAsMoverAsync(1, "--verify")).ShouldContain("cannot read the locks of 1 version");
 
         await fixture.RunAsync(0, Bucket);

@@ -109,18 +109,15 @@ internal sealed class BucketRestore(
         var rootKey = settings.RootKey ?? await keys.FindCarriedAsync(source, cancellationToken);
         source = await source.WithRootKeyAsync(rootKey, cancellationToken);
         source = OmitUnsupportedCompression(source, report);
-        var versions = source.ReadAsync("", onGap: _ => { }, cancellationToken).SelectMany(batch => batch.Select(version => version.Record));
+        var versions = source
+            .ReadAsync("", onGap: _ => { }, cancellationToken)
+            .SelectMany(batch => batch.Select(version => version.Record));
         source = source with { Record = await RestoredBlock.MigrateAsync(source.Record, versions, cancellationToken) };
         await RequirePrefixAsync(source, manifest.Name, settings, cancellationToken);
 
         using var catalog = new PackCatalog(repository);
         await catalog.LoadAsync(cancellationToken);
-        var (destination, review) = await destinations.PrepareAsync(
-            source,
-            settings,
-            report,
-            cancellationToken
-        );
+        var (destination, review) = await destinations.PrepareAsync(source, settings, report, cancellationToken);
         var omissions = await SnapshotOmissions.ReadAsync(catalog, manifest, cancellationToken);
         var context = new Context(source, catalog, omissions, destination, review, settings, report, progress);
         report.Review = review;
@@ -391,7 +388,8 @@ internal sealed class BucketRestore(
     {
         var key = version.Record.Key;
         var isCurrent = version.Row.Kind == SnapshotRowKind.CurrentObject;
-        var isAdmitted = !context.WithheldKeys.ContainsKey(key) && context.Review.Admit(version.Record, copy, isCurrent);
+        var isAdmitted =
+            !context.WithheldKeys.ContainsKey(key) && context.Review.Admit(version.Record, copy, isCurrent);
         if (isCurrent && !isAdmitted)
         {
             context.WithheldKeys[key] = true;
@@ -436,7 +434,10 @@ internal sealed class BucketRestore(
 
         var encryption = await keys.CreateDefaultAsync(record, bucket, cancellationToken);
         record = record with { Encryption = encryption?.Record ?? record.Encryption };
-        var writer = new VersionWriter(metadata, blobs, context.Catalog, format, bucket, time) { NewKey = encryption?.Key };
+        var writer = new VersionWriter(metadata, blobs, context.Catalog, format, bucket, time)
+        {
+            NewKey = encryption?.Key,
+        };
         foreach (var step in steps)
         {
             var outcome = await writer.WriteAsync(version with { Record = record }, step, cancellationToken);

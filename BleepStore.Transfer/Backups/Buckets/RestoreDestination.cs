@@ -43,7 +43,9 @@ internal sealed class RestoreDestination(
         var source = snapshot.Record;
         var name = settings.ToBucket ?? source.Name;
         var existing = await metadata.FindBucketAsync(name, cancellationToken);
-        var (bucket, notes) = existing is null ? await DescribeNewAsync(source, name, settings.IsDryRun, cancellationToken) : (existing, []);
+        var (bucket, notes) = existing is null
+            ? await DescribeNewAsync(source, name, settings.IsDryRun, cancellationToken)
+            : (existing, []);
         if (bucket.OwnerId != source.OwnerId && settings.ToBucket is null)
         {
             throw new BackupTargetException(
@@ -69,7 +71,9 @@ internal sealed class RestoreDestination(
         var isOriginal = existing is not null && IsOriginal(snapshot, existing, isSameStore);
         if (!snapshot.IsReplacement)
         {
-            notes.AddRange(await CheckLimitsAsync(source, bucket, settings, isSameStore, isOriginal, cancellationToken));
+            notes.AddRange(
+                await CheckLimitsAsync(source, bucket, settings, isSameStore, isOriginal, cancellationToken)
+            );
         }
 
         if (existing is null && !settings.IsDryRun)
@@ -137,9 +141,17 @@ internal sealed class RestoreDestination(
             ? new DenialReview(IsAnyMissing: false, [])
             : await denials.ReviewAsync(policy, bucket, isSameStore, cancellationToken);
         var limits = AccessLimits.ListMissing(source, bucket).ToList();
-        var missing = string.Join("; ", review.IsAnyMissing ? limits.Prepend("a Deny statement of the bucket policy") : limits);
+        var missing = string.Join(
+            "; ",
+            review.IsAnyMissing ? limits.Prepend("a Deny statement of the bucket policy") : limits
+        );
         List<string> problems =
-            missing.Length > 0 ? [$"Bucket {bucket.Name} lacks settings that limited access to the objects in the snapshot: {missing}."] : [];
+            missing.Length > 0
+                ?
+                [
+                    $"Bucket {bucket.Name} lacks settings that limited access to the objects in the snapshot: {missing}.",
+                ]
+                : [];
         problems.AddRange(review.Problems);
         if (problems.Count == 0)
         {
@@ -148,9 +160,10 @@ internal sealed class RestoreDestination(
 
         // The snapshot may hold the only copy of the policy.
         var problem = string.Join(' ', problems);
-        var shown = review.IsAnyMissing || review.Problems.Length > 0
-            ? $" The bucket policy in the snapshot is: {await FormatAsync(policy!, cancellationToken)}"
-            : "";
+        var shown =
+            review.IsAnyMissing || review.Problems.Length > 0
+                ? $" The bucket policy in the snapshot is: {await FormatAsync(policy!, cancellationToken)}"
+                : "";
 
         // A setting that the original bucket lacks was removed on purpose. An application that re-created the bucket never knew the setting.
         var isUnsafe = review.Problems.Length > 0 || (limits.Count > 0 && settings.ToBucket is null);
@@ -173,14 +186,20 @@ internal sealed class RestoreDestination(
         }
 
         // A copy under another name must stay as closed as the original, but is not meant to serve the original's clients.
-        var policy = name == source.Name ? stored : CopiedPolicies.WithoutAllows(CopiedPolicies.Rename(stored, source.Name, name));
+        var policy =
+            name == source.Name
+                ? stored
+                : CopiedPolicies.WithoutAllows(CopiedPolicies.Rename(stored, source.Name, name));
         return policy is null ? null : await RebindAsync(policy, cancellationToken);
     }
 
     // JSON has these characters only between its tokens.
     private async Task<string> FormatAsync(string policy, CancellationToken cancellationToken) =>
         string.Concat(
-            (await binding.UnbindAsync(policy, cancellationToken)).Split(['\r', '\n', '\t'], StringSplitOptions.TrimEntries)
+            (await binding.UnbindAsync(policy, cancellationToken)).Split(
+                ['\r', '\n', '\t'],
+                StringSplitOptions.TrimEntries
+            )
         );
 
     private ValueTask<string> RebindAsync(string stored, CancellationToken cancellationToken) =>
@@ -208,7 +227,9 @@ internal sealed class RestoreDestination(
     }
 
     private static BucketRecord MarkRestoredBlock(BucketRecord bucket) =>
-        PublicAccessBlock.ForBucket(bucket) is { BlockPublicAcls: true, IgnorePublicAcls: false } ? RestoredBlock.AddTo(bucket) : bucket;
+        PublicAccessBlock.ForBucket(bucket) is { BlockPublicAcls: true, IgnorePublicAcls: false }
+            ? RestoredBlock.AddTo(bucket)
+            : bucket;
 
     /// <summary>Returns the bucket to create, and the notes about it.</summary>
     private async Task<(BucketRecord Bucket, List<string> Notes)> DescribeNewAsync(
@@ -240,7 +261,9 @@ internal sealed class RestoreDestination(
         List<string> notes =
         [
             $"{(isDryRun ? "Would create" : "Created")} bucket {name}{(without.Length > 0 ? $" without these settings: {without}" : "")}.",
-            .. changes.Select(change => $"Warning: the ACL of bucket {name} differs from the snapshot. {change.Message}"),
+            .. changes.Select(change =>
+                $"Warning: the ACL of bucket {name} differs from the snapshot. {change.Message}"
+            ),
         ];
         if (name != source.Name && settings.ContainsKey(BucketAccess.PolicyName))
         {
@@ -253,9 +276,14 @@ internal sealed class RestoreDestination(
     // The checks have passed for this record, and not for a bucket that a client has created since.
     private async Task<BucketRecord> CreateAsync(BucketRecord bucket, CancellationToken cancellationToken)
     {
-        var outcome = await metadata.ExecuteAsync(new CreateBucket { Time = time.GetUtcNow(), Bucket = bucket }, cancellationToken);
+        var outcome = await metadata.ExecuteAsync(
+            new CreateBucket { Time = time.GetUtcNow(), Bucket = bucket },
+            cancellationToken
+        );
         var created = outcome.IsDone ? await metadata.FindBucketAsync(bucket.Name, cancellationToken) : null;
         return created
-            ?? throw new BackupTargetException($"A client created or deleted bucket {bucket.Name} during the restore. Run the restore again.");
+            ?? throw new BackupTargetException(
+                $"A client created or deleted bucket {bucket.Name} during the restore. Run the restore again."
+            );
     }
 }

@@ -33,15 +33,24 @@ internal sealed class RestoreKeys(
 
     /// <summary>Returns a new data key if a version is plain and its destination has a default encryption.</summary>
     /// <exception cref="BackupTargetException">The bucket's key is unavailable.</exception>
-    public async Task<ObjectEncryption?> CreateDefaultAsync(ObjectRecord version, BucketRecord bucket, CancellationToken cancellationToken)
+    public async Task<ObjectEncryption?> CreateDefaultAsync(
+        ObjectRecord version,
+        BucketRecord bucket,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
-            return version is { Encryption: null, IsDeleteMarker: false } ? await rules.ForBucketAsync(bucket, cancellationToken) : null;
+            return version is { Encryption: null, IsDeleteMarker: false }
+                ? await rules.ForBucketAsync(bucket, cancellationToken)
+                : null;
         }
         catch (S3Exception e)
         {
-            throw new BackupTargetException($"Failed to apply the default encryption of bucket {bucket.Name}. {e.Message}", e);
+            throw new BackupTargetException(
+                $"Failed to apply the default encryption of bucket {bucket.Name}. {e.Message}",
+                e
+            );
         }
     }
 

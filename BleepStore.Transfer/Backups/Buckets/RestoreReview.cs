@@ -46,7 +46,9 @@ internal sealed class RestoreReview
     /// <summary>Returns false, and counts the version, if its copy would give the public more access than the snapshot did.</summary>
     public bool Admit(ObjectRecord version, AdaptedAcl copy, bool isCurrent)
     {
-        var exposures = AllowsExposure ? [] : _review.ListExposures(version, copy.Acl, isCurrent, becomesCurrent: isCurrent);
+        var exposures = AllowsExposure
+            ? []
+            : _review.ListExposures(version, copy.Acl, isCurrent, becomesCurrent: isCurrent);
         exposures.ForEach(exposure => _review.AddExposure(exposure, version.Key));
         return exposures.Count == 0;
     }

@@ -46,7 +46,8 @@ internal sealed class VersionWriter(
         CancellationToken cancellationToken
     )
     {
-        var compresses = NewKey is null && BucketCompression.IsOn(await metadata.FindBucketAsync(bucket.Name, cancellationToken));
+        var compresses =
+            NewKey is null && BucketCompression.IsOn(await metadata.FindBucketAsync(bucket.Name, cancellationToken));
         var outcome = await TryWriteAsync(source, step, compresses, cancellationToken);
         return outcome.Status == WriteStatus.PreconditionFailed
             ? await TryWriteAsync(source, step, keepsCompression: false, cancellationToken)
