@@ -119,13 +119,9 @@ internal sealed class ImportCommand(CommandBuilder cli)
         var options = store.Options;
         var progress = new ImportProgress(cli.Errors);
         var drives = _from.Open(parsed, settings.Deletes, progress.WriteLine);
-        if (
-            drives is not null
-            && MinioDataDirectory.HasStore(options)
-            && MinioDataDirectory.FindDanger(options) is { } danger
-        )
+        if (drives is not null)
         {
-            throw new ConfigurationException($"Nothing was imported. {danger}");
+            RequireSeparateStore(options);
         }
 
         using var driveHandler = drives is null ? null : new DriveHandler(drives);
@@ -220,6 +216,14 @@ internal sealed class ImportCommand(CommandBuilder cli)
                 : $"import: {Describe(progress, settings.IsDryRun, verifies)}"
         );
         return progress[ImportCount.Failed] == 0 ? ExitCodes.Success : ExitCodes.Failure;
+    }
+
+    private static void RequireSeparateStore(BleepStoreOptions options)
+    {
+        if (MinioDataDirectory.HasStore(options) && MinioDataDirectory.FindDanger(options) is { } danger)
+        {
+            throw new ConfigurationException($"Nothing was imported. {danger}");
+        }
     }
 
     private static List<BucketMapping> Accept(List<BucketMapping> buckets, string[] accepted)

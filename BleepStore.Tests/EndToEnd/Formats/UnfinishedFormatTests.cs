@@ -3,7 +3,6 @@ using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Operations.Import;
-using BleepStore.S3.Requests;
 using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.EndToEnd.Formats;
@@ -28,7 +27,7 @@ public sealed class UnfinishedFormatTests : IDisposable
 
         (unsent.Changes, unsent.Relayed).ShouldBe((VersionAttributes.Tags, VersionAttributes.None));
         (relayed.Changes, relayed.Relayed).ShouldBe((VersionAttributes.Tags, VersionAttributes.Tags));
-        BucketImportState.HasRestoredBlock(restored.Configurations[ObjectVersions.ImportConfiguration]).ShouldBeTrue();
+        RestoredBlock.IsOn(restored).ShouldBeTrue();
 
         async Task<ReplicaCopy> GetCopyAsync(string name, string key)
         {

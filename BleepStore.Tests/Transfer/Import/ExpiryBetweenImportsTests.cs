@@ -297,6 +297,7 @@ public sealed class ExpiryBetweenImportsTests(ImportPair pair) : IClassFixture<I
         return output;
     }
 
+    /// <summary>What the steps so far imply for one key.</summary>
     /// <param name="isShared">Whether clients also change the key in the target.</param>
     private sealed class KeyModel(string path, bool isShared)
     {
