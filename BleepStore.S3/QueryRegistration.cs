@@ -23,6 +23,9 @@ internal static class QueryRegistration
         services.AddSingleton<OwnKeyActions>();
         services.AddSingleton<IdentityEditor>();
         services.AddSingleton<QueryAuthorizer>();
+        services.AddSingleton<RoleHolders>();
+        services.AddSingleton<ServerRoles>();
+        services.AddSingleton<ServerRoleGuard>();
         services.AddSingleton<SessionTokens>();
         services.AddSingleton<SessionIssuer>();
         services.AddSingleton<RoleSessions>();

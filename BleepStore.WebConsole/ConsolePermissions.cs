@@ -10,6 +10,7 @@ using BleepStore.S3.Operations.Access;
 using BleepStore.S3.Operations.Buckets;
 using BleepStore.S3.Operations.Configurations;
 using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Operations.QueryApi;
 using BleepStore.S3.Operations.Service;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Policies;
@@ -28,6 +29,7 @@ internal sealed class ConsolePermissions(
     Authorizer authorizer,
     AccessRules rules,
     S3Denials denials,
+    ServerRoles roles,
     ListableFolders folders,
     IMetadataStore metadata,
     ListingLimiter listings,
@@ -124,6 +126,12 @@ internal sealed class ConsolePermissions(
         await using var json = new Utf8JsonWriter(context.Response.BodyWriter);
         json.WriteStartObject();
         WriteArray(json, "operations", allowed);
+        if (bucket is null)
+        {
+            var role = await roles.FindAsync((Caller.Account)request.Caller, request.Incoming, action: null, cancellationToken);
+            json.WriteString("server_role", role.ToString());
+        }
+
         if (allowed.Contains(nameof(PutBucketLifecycleConfiguration)))
         {
             WriteArray(json, "tier_classes", classes.ListTierClasses(request.Incoming.Dialect.IsMinio));

@@ -1,6 +1,7 @@
 using BleepStore.Configuration;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations.QueryApi;
 using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Protocol;
@@ -9,9 +10,9 @@ namespace BleepStore.Admin.Routes;
 
 /// <summary>
 /// Authenticates admin API requests. A request must come from a local command, carry the admin bearer token, or have a SigV4 Authorization
-/// header signed with the root credentials. The client is not told what is wrong with its credentials.
+/// header signed by root or by the holder of a server role. The client is not told what is wrong with its credentials.
 /// </summary>
-internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, BleepStoreOptions options)
+internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, ServerRoles roles, BleepStoreOptions options)
 {
     private const string BearerScheme = "Bearer ";
     private const string SignatureScheme = "AWS4-HMAC-SHA256 ";
@@ -66,7 +67,7 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
         {
             record.Cause ??= authorization.StartsWith(BearerScheme, StringComparison.OrdinalIgnoreCase)
                 ? "The bearer token is not this server's server.admin_token."
-                : "The admin API accepts only the admin token and the root credentials.";
+                : "The admin API accepts only the admin token, the root credentials and the holders of a server role.";
         }
 
         return signed;
@@ -74,6 +75,36 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
 
     /// <summary>Returns true if an admin token is configured and the value matches it.</summary>
     public bool IsToken(string sent) => options.Server.AcceptedToken.Verify(sent);
+
+    private async ValueTask<Administrator?> AuthorizeAsync(
+        VerifiedRequest verified,
+        AdminRoute? route,
+        CancellationToken cancellationToken
+    )
+    {
+        var role = await FindRoleAsync(verified, route, cancellationToken);
+        return role == ServerRole.None ? null : new Administrator(verified.Payload, RecheckAsync) { Role = role };
+
+        async ValueTask RecheckAsync(CancellationToken token)
+        {
+            if (await FindRoleAsync(await verifier.RefreshAsync(verified, token), route, token) < route?.Role)
+            {
+                throw new S3Exception(S3Errors.AccessDenied);
+            }
+        }
+    }
+
+    private async ValueTask<ServerRole> FindRoleAsync(
+        VerifiedRequest verified,
+        AdminRoute? route,
+        CancellationToken cancellationToken
+    ) =>
+        verified.Caller switch
+        {
+            Caller.Account { IsRootSession: true } when route is { AcceptsRootSession: true } => ServerRole.Root,
+            Caller.Account caller => await roles.FindAsync(caller, verified.Incoming, route?.Action, cancellationToken),
+            _ => ServerRole.None,
+        };
 
     private async ValueTask<Administrator?> VerifyAsync(
         IncomingRequest request,
@@ -95,12 +126,7 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
         {
             var verified = await verifier.VerifyAsync(request, cancellationToken);
             record.SetCaller(verified.Caller);
-            var isAccepted =
-                verified.Caller is Caller.Account caller
-                && (caller.IsRoot || (caller.IsRootSession && route is { AcceptsRootSession: true }));
-            return isAccepted && !verified.IsPresigned
-                ? new Administrator(verified.Payload, async token => await verifier.RefreshAsync(verified, token))
-                : null;
+            return verified.IsPresigned ? null : await AuthorizeAsync(verified, route, cancellationToken);
         }
         catch (S3Exception e)
         {
@@ -125,5 +151,8 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
 }
 
 /// <summary>The result of authenticating an admin request.</summary>
-/// <param name="Recheck">Throws if the admin token or the root credentials have changed.</param>
-internal sealed record Administrator(PayloadMode Payload, Recheck Recheck);
+/// <param name="Recheck">Throws if the credential has changed, or has lost the role that the route needs.</param>
+internal sealed record Administrator(PayloadMode Payload, Recheck Recheck)
+{
+    public ServerRole Role { get; init; } = ServerRole.Root;
+}

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations.QueryApi;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Pipeline.Audit;
@@ -19,6 +20,7 @@ internal delegate void AdminResponseCheck(AdminRoute route, AdminResponse respon
 internal sealed partial class AdminPipeline(
     S3RequestParser parser,
     AdminAuthenticator authenticator,
+    ServerRoleGuard roles,
     IEnumerable<IAdminRoutes> routes,
     ReadOnlyMode readOnly,
     AuditLog audit,
@@ -138,6 +140,7 @@ internal sealed partial class AdminPipeline(
         }
 
         AdminAudit.AddQuery(record, chosen, incoming.Query);
+        AdminRequest.RequireRole(administrator.Role, chosen.Role, "This request");
         var isExempt = readOnly.IsEnabled ? chosen.RunsReadOnly : chosen.RunsDuringHold;
         if (readOnly.Rejects(chosen.Method) && !isExempt)
         {
@@ -148,12 +151,17 @@ internal sealed partial class AdminPipeline(
         RequestTracing.SetName(chosen.Name);
         _ = chosen.Matches(incoming.RawPath, out var argument);
         var decoded = argument is null ? null : PercentEncoding.Decode(argument, plusIsSpace: false);
-        using var guard = AccessGuard.Enter(recheck);
+        // Only routes that need the root role change identities.
+        using var guard = AccessGuard.Enter(
+            recheck,
+            roles.CheckFor(caller: null, incoming, context.Response, text => new AdminException(AdminResponse.Conflict(text)))
+        );
         (incoming, var document) = admission.OpenDocument(context, incoming, chosen.MaxBodyBytes);
         using var memory = document;
         document.Caller = Administrator;
         var request = new AdminRequest(incoming, payload, chosen, decoded, record)
         {
+            Role = administrator.Role,
             HasBody = context.Features.Get<IHttpRequestBodyDetectionFeature>() is not { CanHaveBody: false },
         };
         await DryRunGuard.CheckAsync(chosen, incoming.Query, request, cancellationToken);

@@ -2,7 +2,9 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using BleepStore.Common;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations.QueryApi;
 using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Protocol;
@@ -27,6 +29,9 @@ internal sealed class AdminRequest(
 
     public required bool HasBody { get; init; }
 
+    /// <summary>The caller's role, which is at least that of the route.</summary>
+    public required ServerRole Role { get; init; }
+
     /// <summary>The decoded route parameter.</summary>
     public string Argument { get; } = argument ?? "";
 
@@ -35,6 +40,18 @@ internal sealed class AdminRequest(
 
     /// <summary>The declared length of the body, or null if it is unknown.</summary>
     public long? ContentLength => incoming.ContentLength;
+
+    /// <summary>Rejects a caller whose role is too low.</summary>
+    /// <param name="subject">What needs the role, as the start of a sentence.</param>
+    /// <exception cref="AdminException">The role is too low.</exception>
+    public static void RequireRole(ServerRole role, ServerRole needed, string subject)
+    {
+        if (role < needed)
+        {
+            var message = $"{subject} needs {ServerRoles.Describe(needed)}.";
+            throw new AdminException(AdminResponse.Error(StatusCodes.Status403Forbidden, "AccessDenied", message));
+        }
+    }
 
     /// <summary>A query parameter, null when absent.</summary>
     public string? Query(string name) => incoming.Query[route.RequireParameter(name)];

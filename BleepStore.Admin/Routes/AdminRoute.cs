@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using BleepStore.S3.Authentication.Signatures;
 
 namespace BleepStore.Admin.Routes;
 
@@ -66,8 +67,17 @@ internal abstract class AdminRoute
     /// <summary>The type of a stream's last line, if it is not the <see cref="ResponseType"/>.</summary>
     public Type? LastLineType { get; init; }
 
-    /// <summary>The maximum size of the request body. Only the root user and the admin token get far enough to send one.</summary>
+    /// <summary>The maximum size of the request body. Only a caller with the <see cref="Role"/> gets far enough to send one.</summary>
     public int MaxBodyBytes { get; init; } = 64 << 10;
+
+    /// <summary>
+    /// The lowest role that may call the route. Leave it at root if the route reveals a secret, a hash of one or object data, or can
+    /// lead to them (ADR 126).
+    /// </summary>
+    public ServerRole Role { get; init; } = ServerRole.Root;
+
+    /// <summary>A policy action that the holder of a server role must be allowed too, or null.</summary>
+    public string? Action { get; init; }
 
     /// <summary>True if the root user's temporary credentials suffice. A browser stores them, so the route must only read, and reveal no secret.</summary>
     public bool AcceptsRootSession { get; init; }

@@ -1,9 +1,11 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Values;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Provisioning.Store;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Backups.Targets;
 
@@ -40,6 +42,7 @@ internal sealed class BackupRoutes(
         "Start a backup."
     )
     {
+        Role = ServerRole.Administrator,
         AuditedFields = ["target", "access_key", "rate"],
         Statuses = [StatusCodes.Status202Accepted],
         RunsReadOnly = true,
@@ -48,10 +51,14 @@ internal sealed class BackupRoutes(
     public static readonly AdminRoute<BackupView> GetBackup = new(
         "GET /admin/backup",
         "Get the latest backup and the schedule."
-    );
+    )
+    {
+        Role = ServerRole.Viewer,
+    };
 
     public static readonly AdminRoute<BackupView> StopBackup = new("DELETE /admin/backup", "Stop the running backup.")
     {
+        Role = ServerRole.Administrator,
         RunsReadOnly = true,
     };
 
@@ -62,6 +69,11 @@ internal sealed class BackupRoutes(
     private async ValueTask<AdminResponse> StartAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var body = await request.ReadJsonAsync<BackupRequest>(cancellationToken);
+        if (request.Role < ServerRole.Root)
+        {
+            body = RequireConfigured(body, request.Role);
+        }
+
         var rate = 0L;
         if (body.Rate is not null && !ByteSizes.TryParse(body.Rate, out rate))
         {
@@ -104,6 +116,26 @@ internal sealed class BackupRoutes(
         {
             return AdminResponse.BadRequest(e.Message);
         }
+    }
+
+    // A backup holds all data, so whoever chooses its target can read everything. This one prunes nothing: the schedule does that.
+    private BackupRequest RequireConfigured(BackupRequest body, ServerRole role)
+    {
+        var configured = options.Backup;
+        var isConfigured =
+            configured.Target is { } target
+            && BackupTargets.Normalize(body.RequireTarget()) == BackupTargets.Normalize(target)
+            && body is { EndpointUrl: null, AccessKey: null, Keep: null, WithRootKey: false, AllowUnmounted: false };
+        if (!isConfigured)
+        {
+            AdminRequest.RequireRole(role, ServerRole.Root, "A backup with another target than backup.target, or with its own options,");
+        }
+
+        return new BackupRequest
+        {
+            Target = BackupTargets.Normalize(configured.Target!),
+            Rate = configured.Rate.ToString(CultureInfo.InvariantCulture),
+        };
     }
 
     private async ValueTask<AdminResponse> GetAsync(AdminRequest request, CancellationToken cancellationToken)

@@ -4,6 +4,7 @@ using BleepStore.Cluster;
 using BleepStore.Cluster.Monitoring;
 using BleepStore.Configuration.Sections;
 using BleepStore.Provisioning.Store;
+using BleepStore.S3.Authentication.Signatures;
 using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
@@ -19,18 +20,25 @@ internal sealed class ClusterRoutes(OpenedStore store, ClusterMonitor? monitor =
     public static readonly AdminRoute<ClusterStatus> GetClusterStatus = new(
         "GET /admin/cluster/status",
         "Get the leader, the problems and each node's health."
-    );
+    )
+    {
+        Role = ServerRole.Viewer,
+    };
 
     public static readonly AdminRoute<ImmutableArray<ClusterNodeStatus>> ListNodes = new(
         "GET /admin/cluster/nodes",
         "List the nodes."
-    );
+    )
+    {
+        Role = ServerRole.Viewer,
+    };
 
     public static readonly AdminRoute<AddNodeRequest, AddedNode> AddNode = new(
         "POST /admin/cluster/nodes",
         "Add a node."
     )
     {
+        Role = ServerRole.Administrator,
         AuditedFields = ["addr"],
         Statuses = [StatusCodes.Status201Created],
     };
@@ -40,6 +48,7 @@ internal sealed class ClusterRoutes(OpenedStore store, ClusterMonitor? monitor =
         "Remove a node. Repeat the request until it returns 200."
     )
     {
+        Role = ServerRole.Administrator,
         Query = [Force, Flag("replace", "Keep the erasure code for a new node that is added next.")],
         Statuses = [StatusCodes.Status200OK, StatusCodes.Status202Accepted],
     };
@@ -49,13 +58,17 @@ internal sealed class ClusterRoutes(OpenedStore store, ClusterMonitor? monitor =
         "Get the plan for removing a node."
     )
     {
+        Role = ServerRole.Viewer,
         Query = [Force, Flag("replace", "Assume that a failed node is replaced.")],
     };
 
     public static readonly AdminRoute<RaftStats> GetRaftStats = new(
         "GET /admin/cluster/raft/stats",
         "Get this node's Raft state, term and indexes."
-    );
+    )
+    {
+        Role = ServerRole.Viewer,
+    };
 
     public static readonly AdminRoute<ClusterSnapshot> TakeRaftSnapshot = new(
         "POST /admin/cluster/raft/snapshot",

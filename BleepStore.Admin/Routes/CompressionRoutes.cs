@@ -3,6 +3,7 @@ using BleepStore.Maintenance.Compression;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
 
 namespace BleepStore.Admin.Routes;
 
@@ -21,6 +22,7 @@ internal sealed class CompressionRoutes(
         "Get a bucket's compression setting, savings and remaining work."
     )
     {
+        Role = ServerRole.Viewer,
         AcceptsRootSession = true,
     };
 

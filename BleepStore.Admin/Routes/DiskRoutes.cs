@@ -3,6 +3,7 @@ using BleepStore.Cluster;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
 using BleepStore.Provisioning.Store;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
@@ -26,6 +27,7 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         "List the disks, with the redundancy and the repair queue."
     )
     {
+        Role = ServerRole.Viewer,
         Query = [Flag("verify", "First test the disks and compare them with the metadata.")],
     };
 
@@ -34,6 +36,7 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         "Add an empty directory on this server as a disk."
     )
     {
+        Role = ServerRole.Administrator,
         AuditedFields = ["path"],
         Statuses = [StatusCodes.Status200OK, StatusCodes.Status201Created],
     };
@@ -43,6 +46,7 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         "Replace an offline disk with an empty drive at the same path."
     )
     {
+        Role = ServerRole.Administrator,
         AuditedFields = ["disk"],
     };
 
@@ -51,6 +55,7 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         "Start moving all shards off a disk."
     )
     {
+        Role = ServerRole.Administrator,
         AuditedFields = ["disk"],
     };
 
@@ -59,6 +64,7 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         "Cancel a drain, or use a drained disk again."
     )
     {
+        Role = ServerRole.Administrator,
         AuditedFields = ["disk"],
     };
 
@@ -67,6 +73,7 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         "Rebuild an offline disk's shards without waiting for it."
     )
     {
+        Role = ServerRole.Administrator,
         AuditedFields = ["disk"],
     };
 
@@ -75,23 +82,33 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         "Change the erasure code."
     )
     {
+        Role = ServerRole.Administrator,
         AuditedFields = ["code"],
     };
 
     public static readonly AdminRoute<RebalanceStatus> GetRebalancing = new(
         "GET /admin/disks/rebalancing",
         "Get the state of rebalancing."
-    );
+    )
+    {
+        Role = ServerRole.Viewer,
+    };
 
     public static readonly AdminRoute<RebalanceStatus> PauseRebalancing = new(
         "POST /admin/disks/rebalancing/pause",
         "Pause rebalancing."
-    );
+    )
+    {
+        Role = ServerRole.Administrator,
+    };
 
     public static readonly AdminRoute<RebalanceStatus> ResumeRebalancing = new(
         "POST /admin/disks/rebalancing/resume",
         "Resume rebalancing."
-    );
+    )
+    {
+        Role = ServerRole.Administrator,
+    };
 
     public IEnumerable<BoundRoute> Routes =>
         [

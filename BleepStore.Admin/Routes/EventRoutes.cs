@@ -6,6 +6,7 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Rules.Notifications;
 using BleepStore.S3.Wire.Protocol;
 using static BleepStore.Admin.Routes.AdminParameter;
@@ -33,7 +34,10 @@ internal sealed class EventRoutes(
     public static readonly AdminRoute<EventsView> GetEvents = new(
         "GET /admin/events",
         "Get the backlog and the status of each event target."
-    );
+    )
+    {
+        Role = ServerRole.Viewer,
+    };
 
     public static readonly AdminRoute<JsonObject> StreamEvents = new(
         "GET /admin/events/stream",
@@ -61,6 +65,7 @@ internal sealed class EventRoutes(
         "List the events that could not be delivered."
     )
     {
+        Role = ServerRole.Viewer,
         Query = [Limit, After],
     };
 
@@ -69,6 +74,7 @@ internal sealed class EventRoutes(
         "Resend one dead letter or all of them."
     )
     {
+        Role = ServerRole.Administrator,
         Query = [Letter, All],
     };
 

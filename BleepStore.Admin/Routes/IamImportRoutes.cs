@@ -5,6 +5,7 @@ using BleepStore.Minio;
 using BleepStore.Minio.Import;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Ldap;
+using BleepStore.S3.Operations.QueryApi;
 using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Rules.Policies;
@@ -22,6 +23,7 @@ internal sealed class IamImportRoutes(
     MinioKeys keys,
     AdminAccounts accounts,
     RootAccount root,
+    ServerRoles roles,
     BleepStoreOptions options,
     AuditLog audit,
     MemoryBudget budget,
@@ -57,7 +59,10 @@ internal sealed class IamImportRoutes(
         var archive = Parse(await request.ReadBytesAsync(cancellationToken));
         var rootUser = request.Query("root_user") ?? (account == root.Id ? options.Auth.AccessKey : null);
         var plan = new IamImportPlan();
-        var planner = new IdentityImportPlanner(identities, keys, archive, account, plan);
+        var planner = new IdentityImportPlanner(identities, keys, archive, account, plan)
+        {
+            GrantsRoles = account == root.Id && await roles.FindObstacleAsync(cancellationToken) is null,
+        };
         try
         {
             var users = await planner.PlanAsync(cancellationToken);

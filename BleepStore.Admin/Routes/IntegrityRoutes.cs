@@ -1,5 +1,6 @@
 using BleepStore.Configuration.Values;
 using BleepStore.Maintenance.Integrity;
+using BleepStore.S3.Authentication.Signatures;
 using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
@@ -24,6 +25,7 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
         "Start or resume a verification of all object data."
     )
     {
+        Role = ServerRole.Administrator,
         Query =
         [
             Text("rate", "Bytes to read per second, such as 50MiB, or 0 for no limit."),
@@ -42,11 +44,13 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
         "Get the state and findings of the scrub."
     )
     {
+        Role = ServerRole.Viewer,
         Query = [Node],
     };
 
     public static readonly AdminRoute<ScrubView> StopScrub = new("DELETE /admin/scrub", "Stop the scrub.")
     {
+        Role = ServerRole.Administrator,
         Query = [Node],
         RunsReadOnly = true,
     };
@@ -56,6 +60,7 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
         "Start a comparison of the metadata with the object data."
     )
     {
+        Role = ServerRole.Administrator,
         Query = [Node, Tiers, OmitOffline],
         Statuses = [StatusCodes.Status202Accepted],
         RunsReadOnly = true,
@@ -67,11 +72,13 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
         "Get the state and findings of the fsck."
     )
     {
+        Role = ServerRole.Viewer,
         Query = [Node],
     };
 
     public static readonly AdminRoute<RunStatus> StopFsck = new("DELETE /admin/fsck", "Stop the fsck.")
     {
+        Role = ServerRole.Administrator,
         Query = [Node],
         RunsReadOnly = true,
         RunsDuringHold = true,
@@ -80,7 +87,10 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
     public static readonly AdminRoute<ScopeView> GetCheckScope = new(
         "GET /admin/check-scope",
         "List what a check on this server alone does not cover."
-    );
+    )
+    {
+        Role = ServerRole.Viewer,
+    };
 
     public IEnumerable<BoundRoute> Routes =>
         [

@@ -1,4 +1,5 @@
 using BleepStore.Admin.Observability.Metrics;
+using BleepStore.S3.Authentication.Signatures;
 
 namespace BleepStore.Admin.Routes;
 
@@ -12,12 +13,18 @@ internal sealed class MetricsRoutes(
     UsageGauges? usage = null
 ) : IAdminRoutes
 {
-    public static readonly AdminRoute<MetricsView> GetMetrics = new("GET /admin/metrics", "Get the metrics.");
+    public static readonly AdminRoute<MetricsView> GetMetrics = new("GET /admin/metrics", "Get the metrics.")
+    {
+        Role = ServerRole.Viewer,
+    };
 
     public static readonly AdminRoute<HistoryView> GetMetricsHistory = new(
         "GET /admin/metrics/history",
         "Get this server's traffic and latency for the last hour."
-    );
+    )
+    {
+        Role = ServerRole.Viewer,
+    };
 
     public IEnumerable<BoundRoute> Routes =>
         [

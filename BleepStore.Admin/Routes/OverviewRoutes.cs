@@ -1,5 +1,6 @@
 using BleepStore.Admin.Status;
 using BleepStore.Common;
+using BleepStore.S3.Authentication.Signatures;
 using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
@@ -12,6 +13,7 @@ internal sealed class OverviewRoutes(OverviewReader reader) : IAdminRoutes
         "Get the health, findings and capacity of the store."
     )
     {
+        Role = ServerRole.Viewer,
         Query =
         [
             Flag("verify", "Check the disks first."),
@@ -24,6 +26,7 @@ internal sealed class OverviewRoutes(OverviewReader reader) : IAdminRoutes
         "List what needs attention."
     )
     {
+        Role = ServerRole.Viewer,
         AcceptsRootSession = true,
     };
 

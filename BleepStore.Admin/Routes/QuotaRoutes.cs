@@ -1,6 +1,7 @@
 using BleepStore.Metadata;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Rules.Quotas;
 using static BleepStore.Admin.Routes.AdminParameter;
 
@@ -17,13 +18,17 @@ internal sealed class QuotaRoutes(IMetadataStore metadata, BucketQuotas quotas) 
         "List the usage and quota of all buckets."
     )
     {
+        Role = ServerRole.Viewer,
         Query = [Limit, After],
     };
 
     public static readonly AdminRoute<QuotaView> GetQuota = new(
         "GET /admin/buckets/{bucket}/quota",
         "Get a bucket's usage and quota."
-    );
+    )
+    {
+        Role = ServerRole.Viewer,
+    };
 
     public static readonly AdminRoute<QuotaLimits, QuotaView> PutQuota = new(
         "PUT /admin/buckets/{bucket}/quota",

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Rules.Clones;
 using BleepStore.S3.Rules.Replication;
@@ -32,6 +33,7 @@ internal sealed class ReplicationRoutes(
         "Get the status of all destinations."
     )
     {
+        Role = ServerRole.Viewer,
         Query = [Destination],
     };
 
@@ -40,6 +42,7 @@ internal sealed class ReplicationRoutes(
         "Pause all destinations."
     )
     {
+        Role = ServerRole.Administrator,
         Query = [Destination],
     };
 
@@ -48,6 +51,7 @@ internal sealed class ReplicationRoutes(
         "Resume all destinations. Unless the request names a destination, it also declares that the store is not a copy."
     )
     {
+        Role = ServerRole.Administrator,
         Query = [Destination],
     };
 
@@ -56,6 +60,7 @@ internal sealed class ReplicationRoutes(
         "Get the status of a bucket's destinations."
     )
     {
+        Role = ServerRole.Viewer,
         Query = [Destination],
     };
 
@@ -64,6 +69,7 @@ internal sealed class ReplicationRoutes(
         "List the failed changes."
     )
     {
+        Role = ServerRole.Viewer,
         Query = [Destination, Limit, After],
     };
 
@@ -72,6 +78,7 @@ internal sealed class ReplicationRoutes(
         "List the keys that differ at a destination."
     )
     {
+        Role = ServerRole.Viewer,
         Query = [Destination, Limit, After],
     };
 
@@ -80,6 +87,7 @@ internal sealed class ReplicationRoutes(
         "Pause a bucket's destinations."
     )
     {
+        Role = ServerRole.Administrator,
         Query = [Destination],
     };
 
@@ -88,6 +96,7 @@ internal sealed class ReplicationRoutes(
         "Resume a bucket's destinations."
     )
     {
+        Role = ServerRole.Administrator,
         Query = [Destination],
     };
 
@@ -114,7 +123,7 @@ internal sealed class ReplicationRoutes(
             new(ListReplicationFailures, ListFailuresAsync),
             new(ListReplicationDifferences, ListDifferencesAsync),
             new(PauseBucketReplication, (request, token) => ChangeAsync(request, control.PauseAsync, token)),
-            new(ResumeBucketReplication, (request, token) => ChangeAsync(request, control.ResumeAsync, token)),
+            new(ResumeBucketReplication, ResumeAsync),
             new(BackfillReplication, BackfillAsync),
         ];
 
@@ -139,12 +148,32 @@ internal sealed class ReplicationRoutes(
         return AdminResponse.Ok(new ReplicationView(now, sequence, [.. statuses]));
     }
 
+    private async ValueTask<AdminResponse> ResumeAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        if (request.Role < ServerRole.Root && await SelectsHeldAsync(request, cancellationToken))
+        {
+            AdminRequest.RequireRole(request.Role, ServerRole.Root, "Resuming replication in a restored or copied store");
+        }
+
+        return await ChangeAsync(request, control.ResumeAsync, cancellationToken);
+    }
+
+    private async Task<bool> SelectsHeldAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        var held = (await control.ListHeldAsync(cancellationToken))
+            .Select(each => (each.Bucket.BucketId, each.Destination.Id))
+            .ToHashSet();
+        return (await SelectAsync(request, cancellationToken)).Exists(each =>
+            each.Destinations.Any(destination => held.Contains((each.Bucket.BucketId, destination.Id)))
+        );
+    }
+
     private async ValueTask<AdminResponse> ResumeAllAsync(AdminRequest request, CancellationToken cancellationToken)
     {
-        var response = await ChangeAsync(request, control.ResumeAsync, cancellationToken);
+        var response = await ResumeAsync(request, cancellationToken);
 
         // Only resuming everything states that this store replaces the original, even if it has no destinations.
-        if (request.Query("destination") is null)
+        if (request.Query("destination") is null && request.Role == ServerRole.Root)
         {
             await clones.ConfirmAsync(cancellationToken);
         }

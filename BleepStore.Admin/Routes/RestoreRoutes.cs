@@ -56,7 +56,10 @@ internal sealed class RestoreRoutes(BucketRestoreJobs jobs, BackupOptions option
     public static readonly AdminRoute<RestoreView> GetRestore = new(
         "GET /admin/restore",
         "Get the progress and result of the restore."
-    );
+    )
+    {
+        Role = ServerRole.Viewer,
+    };
 
     public static readonly AdminRoute<RestoreView> StopRestore = new("DELETE /admin/restore", "Stop the restore.");
 

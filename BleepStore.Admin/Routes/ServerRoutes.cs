@@ -1,6 +1,7 @@
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Presence;
 using BleepStore.Provisioning.Store;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.ServiceDefaults;
@@ -20,12 +21,18 @@ internal sealed class ServerRoutes(
     public static readonly AdminRoute<ServerStatus> GetStatus = new(
         "GET /admin/status",
         "Get this server's version, readiness and totals."
-    );
+    )
+    {
+        Role = ServerRole.Viewer,
+    };
 
     public static readonly AdminRoute<SettingsView> GetConfiguration = new(
         "GET /admin/config",
         "Get the value and source of each setting, without secrets."
-    );
+    )
+    {
+        Role = ServerRole.Viewer,
+    };
 
     private readonly DateTimeOffset _startedAt = time.GetUtcNow();
     private readonly long _started = time.GetTimestamp();

@@ -1,6 +1,7 @@
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Rules.Quotas;
 using BleepStore.ServiceDefaults;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -29,12 +30,18 @@ internal sealed class StorageSummaryRoutes(
     public static readonly AdminRoute<BackendStatus> GetStorageStatus = new(
         "GET /admin/storage/status",
         "Get the storage backend and its state."
-    );
+    )
+    {
+        Role = ServerRole.Viewer,
+    };
 
     public static readonly AdminRoute<StoreTotals> GetStorageStats = new(
         "GET /admin/storage/stats",
         "Count the objects, bytes, buckets and multipart uploads."
-    );
+    )
+    {
+        Role = ServerRole.Viewer,
+    };
 
     public IEnumerable<BoundRoute> Routes =>
         [new(GetStorageStatus, GetStatusAsync), new(GetStorageStats, GetStatsAsync)];

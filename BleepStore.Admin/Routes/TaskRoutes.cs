@@ -1,4 +1,5 @@
 using BleepStore.Metadata.Commands;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Content.Writing;
 
 namespace BleepStore.Admin.Routes;
@@ -9,7 +10,10 @@ internal sealed class TaskRoutes(WriteQueue writes) : IAdminRoutes
     public static readonly AdminRoute<TaskView> GetTask = new(
         "GET /admin/tasks/{task}",
         "Get the state of an asynchronous write."
-    );
+    )
+    {
+        Role = ServerRole.Viewer,
+    };
 
     public IEnumerable<BoundRoute> Routes => [new(GetTask, ShowAsync)];
 

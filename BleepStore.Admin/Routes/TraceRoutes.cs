@@ -2,6 +2,8 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Text.Json;
 using BleepStore.Configuration.Values;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Operations.QueryApi;
 using BleepStore.S3.Pipeline.Live;
 using static BleepStore.Admin.Routes.AdminParameter;
 
@@ -17,6 +19,8 @@ internal sealed class TraceRoutes(LiveRequests requests, TraceStream stream) : I
         "Stream the requests of all servers as they finish."
     )
     {
+        Role = ServerRole.Viewer,
+        Action = ServerRoles.TraceAction,
         Query =
         [
             Text("bucket", "Only requests for this bucket."),

@@ -262,7 +262,8 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
         (message, options.Server.AdminToken) switch
         {
             (AdminPipeline.DeniedMessage, null) =>
-                $"{message} Set auth.access_key and auth.secret_key to the server's root credentials, or pass the server's --config file.",
+                $"{message} Set auth.access_key and auth.secret_key to the server's root credentials, or pass the server's --config file. "
+                    + "Your own key works if you have a server role.",
             (AdminPipeline.DeniedMessage, _) =>
                 $"{message} Set server.admin_token to the server's token, or pass the server's --config file.",
             (_, null) when message == S3Errors.ServiceUnavailable.Message =>

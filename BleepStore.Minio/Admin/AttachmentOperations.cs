@@ -86,11 +86,12 @@ internal sealed class AttachmentOperations(
             cancellationToken
         );
         var current = AdminViews.PolicyNames(identity).ToArray();
+        var keptRoles = names.Select(MinioRoles.FindArn).OfType<string>().Select(AdminViews.PolicyName);
         await ApplyAsync(
             call,
             identity,
             [.. names.Except(current, StringComparer.Ordinal)],
-            [.. current.Except(names, StringComparer.Ordinal)],
+            [.. current.Except(names.Concat(keptRoles), StringComparer.Ordinal)],
             cancellationToken
         );
         return null;
@@ -136,8 +137,10 @@ internal sealed class AttachmentOperations(
             arns.Add(await policies.GetArnAsync(call, name, cancellationToken));
         }
 
+        arns = await policies.WithRolesAsync(call, arns, cancellationToken);
+        var endedRoles = detach.Select(MinioRoles.FindArn).ToArray();
         var detached = identity
-            .AttachedPolicies.Where(arn => detach.Contains(AdminViews.PolicyName(arn), StringComparer.Ordinal))
+            .AttachedPolicies.Where(arn => detach.Contains(AdminViews.PolicyName(arn), StringComparer.Ordinal) || endedRoles.Contains(arn))
             .ToArray();
         await authorizer.RejectDeniedAttachmentsAsync(call, identity, arns, detached, cancellationToken);
         var change = new ChangeAccess

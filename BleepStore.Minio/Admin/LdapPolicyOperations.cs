@@ -61,8 +61,9 @@ internal sealed class LdapPolicyOperations(
         var identity = await mappings.ResolveAsync(kind, subject, cancellationToken)
             ?? throw AdminErrors.NotInDirectory(kind, subject);
         var added = arns.Except(identity.AttachedPolicies, StringComparer.Ordinal).ToArray();
-        await authorizer.RejectDeniedAttachmentsAsync(call, identity, added, detached: [], cancellationToken);
-        var change = new ChangeAccess { Attach = IdentityEditor.Attachments(added) };
+        var withRoles = await policies.WithRolesAsync(call, added, cancellationToken);
+        await authorizer.RejectDeniedAttachmentsAsync(call, identity, withRoles, detached: [], cancellationToken);
+        var change = new ChangeAccess { Attach = IdentityEditor.Attachments(withRoles) };
         AdminErrors.Check(await identities.ChangeAsync(identity, change, cancellationToken), kind, identity.Name);
         return Respond("policiesAttached", added);
     }
@@ -79,11 +80,13 @@ internal sealed class LdapPolicyOperations(
         var removed = new List<string>();
         foreach (var identity in selected.Count > 0 ? selected : throw AdminErrors.NotFound(kind, subject))
         {
-            var arns = identity.AttachedPolicies.Where(IsNamed).ToArray();
+            var named = identity.AttachedPolicies.Where(IsNamed).ToArray();
+            var endedRoles = named.Select(arn => MinioRoles.FindArn(AdminViews.PolicyName(arn))).OfType<string>();
+            var arns = named.Union(identity.AttachedPolicies.Intersect(endedRoles)).ToArray();
             await authorizer.RejectDeniedAttachmentsAsync(call, identity, attached: [], arns, cancellationToken);
             var change = new ChangeAccess { Detach = IdentityEditor.Attachments(arns) };
             AdminErrors.Check(await identities.ChangeAsync(identity, change, cancellationToken), kind, identity.Name);
-            removed.AddRange(arns);
+            removed.AddRange(named);
         }
 
         return Respond("policiesDetached", removed);

@@ -6,6 +6,7 @@ using BleepStore.S3.Authentication.Ldap;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Operations.Buckets;
+using BleepStore.S3.Operations.QueryApi;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Pipeline.Audit;
@@ -19,6 +20,7 @@ internal sealed partial class MinioAdminRoutes(
     S3RequestParser parser,
     VerifiedRequest.Verifier verifier,
     AdminAuthorizer authorizer,
+    ServerRoleGuard roles,
     PayloadCipher cipher,
     RequestAdmission admission,
     ListingLimiter listings,
@@ -176,7 +178,10 @@ internal sealed partial class MinioAdminRoutes(
         }
 
         var call = new AdminCall(verified, signer, cipher, record);
-        using var guard = AccessGuard.Enter(token => call.RecheckAsync(verifier, token));
+        using var guard = AccessGuard.Enter(
+            token => call.RecheckAsync(verifier, token),
+            roles.CheckFor(call.Caller, incoming, context.Response, AdminErrors.AccessDenied)
+        );
         if (operation.Action is { } action)
         {
             await authorizer.RequireAsync(call, action, cancellationToken);

@@ -4,6 +4,7 @@ using BleepStore.Metadata.Records;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations.QueryApi;
 using BleepStore.S3.Operations.QueryApi.Iam;
 using BleepStore.S3.Rules.Policies;
 using BleepStore.S3.Rules.Policies.Minio;
@@ -15,7 +16,7 @@ namespace BleepStore.Minio.Admin;
 /// When a built-in policy is first attached, it is saved as a managed policy of the account. The attachment therefore keeps working if
 /// MinIO compatibility mode is turned off.
 /// </summary>
-internal sealed class PolicyCatalog(IdentityEditor identities)
+internal sealed class PolicyCatalog(IdentityEditor identities, ServerRoles roles, RootAccount root)
 {
     private const string Malformed = "XMinioMalformedIAMPolicy";
 
@@ -140,6 +141,22 @@ internal sealed class PolicyCatalog(IdentityEditor identities)
         );
     }
 
+    /// <summary>Adds the server roles that go with the policies of a new attachment, as far as the caller can grant them.</summary>
+    public async Task<List<string>> WithRolesAsync(AdminCall call, IEnumerable<string> arns, CancellationToken cancellationToken)
+    {
+        var all = arns.ToList();
+        foreach (var name in all.Select(AdminViews.PolicyName).Where(name => MinioRoles.FindArn(name) is not null).ToList())
+        {
+            var policy = await GetAsync(call, name, cancellationToken);
+            if (MinioRoles.FindArn(name, policy.Document ?? "") is { } role && await CanGrantAsync(call, role, cancellationToken))
+            {
+                all.Add(role);
+            }
+        }
+
+        return all;
+    }
+
     /// <summary>Creates a policy or replaces its document.</summary>
     public async Task PutAsync(AdminCall call, string name, string source, CancellationToken cancellationToken)
     {
@@ -164,6 +181,11 @@ internal sealed class PolicyCatalog(IdentityEditor identities)
 
     private static ManagedPolicy? FindAwsManaged(string name) =>
         ManagedPolicy.AwsManaged.FirstOrDefault(policy => policy.Name == name);
+
+    private async Task<bool> CanGrantAsync(AdminCall call, string arn, CancellationToken cancellationToken) =>
+        call.Account == root.Id
+        && await roles.FindAsync(call.Caller, call.Incoming, action: null, cancellationToken) >= ManagedPolicy.RoleOf(arn)
+        && await roles.FindObstacleAsync(cancellationToken) is null;
 
     // Creates the policy, or returns the existing policy with that name.
     private async Task<IdentityRecord> CreateAsync(

@@ -1,8 +1,11 @@
 using System.Collections.Immutable;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.Minio.Admin;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations.QueryApi;
 using BleepStore.S3.Operations.QueryApi.Iam;
 using BleepStore.S3.Rules.Policies;
 using BleepStore.S3.Rules.Policies.Minio;
@@ -26,6 +29,11 @@ internal sealed class IdentityImportPlanner(
     private readonly HashSet<(IdentityKind Kind, string Key)> _claimed = [];
     private readonly Dictionary<string, string> _policyArns = new(StringComparer.Ordinal);
     private readonly Dictionary<string, List<string>> _memberships = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _documents = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _reported = new(StringComparer.Ordinal);
+
+    /// <summary>Whether the holders of MinIO's <c>consoleAdmin</c> and <c>diagnostics</c> get the matching server role.</summary>
+    public bool GrantsRoles { get; init; }
 
     /// <summary>
     /// Translates a policy from MinIO's syntax to IAM's, and adds any differences to the plan's notes and problems. A policy that cannot be
@@ -153,6 +161,7 @@ internal sealed class IdentityImportPlanner(
             _policyArns[name] = IdentityArn.Of(
                 _local.GetValueOrDefault(KeyOf(IdentityKind.Policy, record.Name)) ?? record
             );
+            _documents[name] = document;
             Plan(IamImportPhase.Policies, record);
         }
     }
@@ -224,8 +233,42 @@ internal sealed class IdentityImportPlanner(
                 .Where(name => !_policyArns.ContainsKey(name))
                 .Select(name => $"{subject}: Ignored the policy {name}, which does not exist at the source.")
         );
-        return [.. names.Where(_policyArns.ContainsKey).Select(name => _policyArns[name])];
+        var known = names.Where(_policyArns.ContainsKey).ToArray();
+        return [.. known.Select(name => _policyArns[name]), .. known.Select(PlanRole).OfType<string>()];
     }
+
+    /// <summary>Returns the ARN of the server role that goes with a policy, or null. Reports the policy's lost permissions once.</summary>
+    private string? PlanRole(string name)
+    {
+        var role = GrantsRoles ? MinioRoles.FindArn(name, _documents[name]) : null;
+        if (!_reported.Add(name))
+        {
+            return role;
+        }
+
+        var lost = MinioRoles.ListUnsupported(_documents[name]).ToList();
+        if (role is not null)
+        {
+            lost.Remove(ServerRoles.TraceAction);
+            plan.Notes.Add(
+                $"policy {name}: Its holders also get {ServerRoles.Describe(ManagedPolicy.RoleOf(role))}, which shows the object names of every account."
+            );
+        }
+
+        foreach (var action in lost)
+        {
+            // A role or a wildcard keeps all that this server offers. Reporting the rest as a problem would make every import fail.
+            var report = role is not null || action.Contains('*', StringComparison.Ordinal) ? plan.Notes : plan.Problems;
+            report.Add($"policy {name}: {DescribeLoss(action)}");
+        }
+
+        return role;
+    }
+
+    private static string DescribeLoss(string action) =>
+        action.Contains('*', StringComparison.Ordinal)
+            ? $"{action} allows only the mc admin commands that BleepStore has. admin:ServerTrace needs a server role. See docs/operate/team.md."
+            : $"{action} is not kept. To let someone see or operate the server, grant a server role. See docs/operate/team.md.";
 
     private async Task<string?> FindUserProblemAsync(
         string name,

@@ -7,6 +7,9 @@ namespace BleepStore.S3.Authorization;
 /// <summary>Authenticates and authorizes a request in progress again. Throws if the request is no longer allowed.</summary>
 internal delegate ValueTask Recheck(CancellationToken cancellationToken);
 
+/// <summary>Throws if a request may not execute a metadata command, although it may call its operation.</summary>
+internal delegate ValueTask CommandCheck(object command, CancellationToken cancellationToken);
+
 /// <summary>
 /// Applies revocations to a request in progress. A pipeline enters a guard before it calls a handler. The server's metadata store then
 /// runs the guard's <see cref="Recheck"/> before every command of that async flow, so a handler cannot forget the check.
@@ -19,9 +22,14 @@ internal sealed class AccessGuard : IDisposable
     private static readonly AsyncLocal<AccessGuard?> Current = new();
 
     private readonly AccessGuard? _outer = FindCurrent();
+    private readonly CommandCheck? _checkCommand;
     private volatile Recheck? _recheck;
 
-    private AccessGuard(Recheck recheck) => _recheck = recheck;
+    private AccessGuard(Recheck recheck, CommandCheck? checkCommand)
+    {
+        _recheck = recheck;
+        _checkCommand = checkCommand;
+    }
 
     /// <summary>True if the current async flow serves a request.</summary>
     public static bool IsActive => FindCurrent() is not null;
@@ -29,7 +37,8 @@ internal sealed class AccessGuard : IDisposable
     /// <summary>
     /// Guards the rest of the calling async method, and the tasks that it starts. A nested guard replaces the outer guard until it is disposed.
     /// </summary>
-    public static AccessGuard Enter(Recheck recheck) => Current.Value = new AccessGuard(recheck);
+    public static AccessGuard Enter(Recheck recheck, CommandCheck? checkCommand = null) =>
+        Current.Value = new AccessGuard(recheck, checkCommand);
 
     /// <summary>Rechecks the current request, if there is one. Call it before a change that is not a metadata command.</summary>
     public static ValueTask CheckAsync(CancellationToken cancellationToken) =>
@@ -41,8 +50,8 @@ internal sealed class AccessGuard : IDisposable
         MetadataCommand<TResult> command,
         CancellationToken cancellationToken
     ) =>
-        FindCurrent()?._recheck is { } recheck
-            ? ExecuteAfterAsync(recheck, metadata, command, cancellationToken)
+        FindCurrent() is { _recheck: { } recheck } guard
+            ? ExecuteAfterAsync(recheck, guard._checkCommand, metadata, command, cancellationToken)
             : metadata.ExecuteAsync(command, cancellationToken);
 
     /// <summary>
@@ -91,12 +100,18 @@ internal sealed class AccessGuard : IDisposable
 
     private static async ValueTask<TResult> ExecuteAfterAsync<TResult>(
         Recheck recheck,
+        CommandCheck? checkCommand,
         IMetadataStore metadata,
         MetadataCommand<TResult> command,
         CancellationToken cancellationToken
     )
     {
         await recheck(cancellationToken);
+        if (checkCommand is not null)
+        {
+            await checkCommand(command, cancellationToken);
+        }
+
         return await metadata.ExecuteAsync(command, cancellationToken);
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Rules.Policies;
 
 namespace BleepStore.S3.Authorization;
@@ -17,7 +18,12 @@ internal sealed record ManagedPolicy(
     DateTimeOffset CreatedAt
 )
 {
+    public const string ViewerArn = AwsPrefix + "BleepStoreViewer";
+    public const string AdministratorArn = AwsPrefix + "BleepStoreAdministrator";
+
     private const string AwsPrefix = "arn:aws:iam::aws:policy/";
+    private const string ViewerActions =
+        "\"admin:ViewServer\",\"admin:ServerInfo\",\"admin:ServerTrace\",\"admin:ListTier\",\"admin:GetBucketQuota\"";
 
     /// <summary>The AWS managed policies relevant to this server: https://docs.aws.amazon.com/aws-managed-policy/latest/reference/policy-list.html</summary>
     public static readonly ImmutableArray<ManagedPolicy> AwsManaged =
@@ -36,6 +42,16 @@ internal sealed record ManagedPolicy(
             "AmazonS3ReadOnlyAccess",
             "ANPAIZTJ4DXE7G6AGAE6M",
             """{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["s3:Get*","s3:List*","s3:Describe*"],"Resource":"*"}]}"""
+        ),
+        CreateAwsManaged(
+            "BleepStoreAdministrator",
+            "ANPABLEEPSTOREADMINIS",
+            $$"""{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":[{{ViewerActions}},"admin:OperateServer"],"Resource":"*"}]}"""
+        ),
+        CreateAwsManaged(
+            "BleepStoreViewer",
+            "ANPABLEEPSTOREVIEWER2",
+            $$"""{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":[{{ViewerActions}}],"Resource":"*"}]}"""
         ),
         CreateAwsManaged(
             "IAMFullAccess",
@@ -62,7 +78,17 @@ internal sealed record ManagedPolicy(
 
     public ImmutableArray<KeyValuePair<string, string>> Tags { get; init; } = [];
 
-    public PolicyDocument Compiled => field ??= PolicyDocument.Parse(Document, PolicyKind.Identity);
+    public PolicyDocument Compiled =>
+        field ??= PolicyDocument.Parse(Document, PolicyKind.Identity) with { IsServerRole = RoleOf(Arn) != ServerRole.None };
+
+    /// <summary>Returns the server role that attaching a policy grants.</summary>
+    public static ServerRole RoleOf(string arn) =>
+        arn switch
+        {
+            AdministratorArn => ServerRole.Administrator,
+            ViewerArn => ServerRole.Viewer,
+            _ => ServerRole.None,
+        };
 
     /// <summary>Returns the AWS managed policy with the given ARN, or null.</summary>
     public static ManagedPolicy? FindAwsManaged(string arn) =>

@@ -22,6 +22,7 @@ internal sealed partial class QueryPipeline(
     S3RequestParser parser,
     VerifiedRequest.Verifier verifier,
     QueryAuthorizer authorizer,
+    ServerRoleGuard roles,
     RequestAdmission admission,
     ListingLimiter listings,
     IEnumerable<IQueryActions> groups,
@@ -168,7 +169,10 @@ internal sealed partial class QueryPipeline(
         var request = exchange.Request = new QueryRequest(form, caller, incoming);
         using var guard = signer is null
             ? null
-            : AccessGuard.Enter(token => RecheckAsync(signer.Value, form, incoming, action, token));
+            : AccessGuard.Enter(
+                token => RecheckAsync(signer.Value, form, incoming, action, token),
+                roles.CheckFor(request.Caller, incoming, context.Response, Deny)
+            );
         var response = await authorizer.AuthorizeAsync(request, action, cancellationToken)
             ?? await ExecuteAsync(request, action, cancellationToken);
         RequestTracing.SetCause(span, response.Error?.Cause);
@@ -215,6 +219,8 @@ internal sealed partial class QueryPipeline(
             );
         }
     }
+
+    private static QueryException Deny(string message) => new(QueryErrors.AccessDenied.WithMessage(message));
 
     private static bool IsForm(HttpRequest request) =>
         HttpMethods.IsPost(request.Method)

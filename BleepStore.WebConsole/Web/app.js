@@ -119,7 +119,7 @@ function open(session) {
       ),
       account(session),
     ),
-    h('div', { class: 'content' }, session.has('server') && healthBanner(session), main),
+    h('div', { class: 'content' }, session.has('view') && healthBanner(session), main),
     tray(),
   );
   document.body.replaceChildren(shell);

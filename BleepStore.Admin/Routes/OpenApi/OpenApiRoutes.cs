@@ -1,4 +1,5 @@
 using System.Text.Json;
+using BleepStore.S3.Authentication.Signatures;
 
 namespace BleepStore.Admin.Routes.OpenApi;
 
@@ -8,7 +9,10 @@ internal sealed class OpenApiRoutes(IServiceProvider services) : IAdminRoutes
     public static readonly AdminRoute<JsonElement> GetOpenApi = new(
         "GET /admin/openapi.json",
         "Get this OpenAPI document."
-    );
+    )
+    {
+        Role = ServerRole.Viewer,
+    };
 
     // The groups include this one, so they cannot be a parameter of its constructor.
     private readonly Lazy<JsonElement> _document = new(() =>

@@ -113,6 +113,9 @@ internal sealed class SessionTokens(RootKey rootKey)
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public DirectoryUserReference? Directory { get; init; }
 
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public ServerRole ServerRole { get; init; }
+
         public static Wire Of(SessionGrant grant)
         {
             var session = grant.Session;
@@ -138,6 +141,7 @@ internal sealed class SessionTokens(RootKey rootKey)
                 Transitive = session.TransitiveKeys.IsEmpty ? null : [.. session.TransitiveKeys],
                 Source = session.SourceIdentity,
                 Directory = session.DirectoryUser,
+                ServerRole = session.ServerRole,
                 Provider = session.Identity?.Provider,
                 ProviderName = session.Identity?.ProviderName,
                 Claims = session.Identity?.Claims.ToDictionary(
@@ -167,6 +171,7 @@ internal sealed class SessionTokens(RootKey rootKey)
                     TransitiveKeys = Transitive?.ToImmutableArray() ?? [],
                     SourceIdentity = Source,
                     DirectoryUser = Directory,
+                    ServerRole = ServerRole,
                     Identity =
                         Provider is null || ProviderName is null || Claims is null
                             ? null

@@ -48,6 +48,11 @@ internal sealed record CallerSession(SessionKind Kind, string Name, DateTimeOffs
 
     public string? SourceIdentity { get; init; }
 
+    /// <summary>
+    /// The server role that the assumed role had when the session began. A later grant does not reach the session, whose owner was not checked for it.
+    /// </summary>
+    public ServerRole ServerRole { get; init; }
+
     /// <summary>The OIDC identity, or null if the session was created with an access key.</summary>
     public WebIdentity? Identity { get; init; }
 

@@ -43,6 +43,9 @@ internal sealed record PolicyDocument(string? Id, ImmutableArray<PolicyStatement
     /// <summary>Whether Version is 2012-10-17. A missing Version defaults to 2008-10-17.</summary>
     public bool IsCurrentVersion { get; init; }
 
+    /// <summary>True only for the built-in policy of a server role. A copy of its text grants no role.</summary>
+    public bool IsServerRole { get; init; }
+
     /// <summary>How an explanation refers to the policy, such as <c>the bucket policy</c>. Null in a policy that was loaded for a decision.</summary>
     public string? Name { get; init; }
 

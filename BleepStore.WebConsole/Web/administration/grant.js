@@ -8,19 +8,26 @@ import { saveInlinePolicy } from './iam.js';
 
 const ALL = '*',
   ADMINISTRATOR = 'arn:aws:iam::aws:policy/AdministratorAccess';
+const SERVER_ROLES = {
+  view: ['BleepStoreViewer', 'Server viewer: see its status and activity'],
+  operate: ['BleepStoreAdministrator', 'Server administrator: also operate disks, nodes and backups'],
+};
 const deeds = {
   read: ['s3:ListBucket', 's3:GetObject'],
   change: [...keyActions.write.listing, ...keyActions.write.files, ...keyActions.write.bucket],
 };
 
 /** Returns the form fields and a function that applies them to a user, group or role. `none` labels the option for no access. */
-export async function granting(s3, none) {
+export async function granting({ s3, session }, none) {
   const buckets = await s3.listBuckets().catch(() => []);
   const deed = select([
     ...(none ? [['', none]] : []),
     ['read', 'Read files'],
     ['change', 'Read, write and delete files'],
     ['admin', 'Full access, including users and settings'],
+    ...Object.entries(SERVER_ROLES)
+      .filter(([feature]) => session.has(feature))
+      .map(([feature, [, label]]) => [feature, label]),
   ]);
   const place = select(
       [[ALL, 'All buckets'], ...buckets.map(b => [b.name, b.name])],
@@ -32,6 +39,9 @@ export async function granting(s3, none) {
     where.hidden = !deeds[deed.value];
     note.hidden = where.hidden || place.value !== ALL;
     note.textContent = `Includes buckets that are created later${deed.value === 'change' ? ', and the permission to create buckets' : ''}.`;
+    if (!SERVER_ROLES[deed.value]) return;
+    note.hidden = false;
+    note.textContent = 'Shows the object names of every account, but gives no access to files, users or secrets.';
   };
   deed.addEventListener('change', draw);
   place.addEventListener('change', draw);
@@ -43,6 +53,11 @@ export async function granting(s3, none) {
         bucket = place.value,
         actions = deeds[deed.value];
       if (deed.value === 'admin') await iam(`Attach${kind.word}Policy`, { ...who, PolicyArn: ADMINISTRATOR });
+      if (SERVER_ROLES[deed.value])
+        await iam(`Attach${kind.word}Policy`, {
+          ...who,
+          PolicyArn: `arn:aws:iam::aws:policy/${SERVER_ROLES[deed.value][0]}`,
+        });
       if (!actions) return true;
       const document = policyText([
         bucket === ALL

@@ -152,7 +152,7 @@ const members = ({ iam, signal }, name, may) =>
   });
 
 /** Lists the attached managed policies and inline policies. */
-const policies = ({ iam, s3, signal }, kind, name, may) =>
+const policies = ({ iam, s3, session, signal }, kind, name, may) =>
   line('Permissions', signal, async changed => {
     const { word } = kind,
       who = { [kind.name]: name };
@@ -181,7 +181,7 @@ const policies = ({ iam, s3, signal }, kind, name, may) =>
       });
     };
     const grant = async () => {
-      const rights = await granting(s3);
+      const rights = await granting({ s3, session });
       return ask(
         { title: `Grant permissions to ${name}`, action: 'Grant', send: () => rights.give(iam, kind, name) },
         rights.element,

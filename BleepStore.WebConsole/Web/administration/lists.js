@@ -54,9 +54,9 @@ const about = {
 };
 
 /** Creates a user with permissions and an access key. */
-async function createUser({ iam, s3 }) {
+async function createUser({ iam, s3, session }) {
   const name = input({ ...NAME, autofocus: true }),
-    rights = await granting(s3, 'No access');
+    rights = await granting({ s3, session }, 'No access');
   const made = await ask(
     { title: 'New user', action: 'Create user', send: () => iam('CreateUser', { UserName: name.value }) },
     field('Name', name, 'For example, ann.'),

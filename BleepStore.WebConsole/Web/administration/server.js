@@ -61,10 +61,17 @@ export function checks({ admin, signal }) {
   );
 }
 
-export async function backups({ admin, signal }) {
+export async function backups({ admin, session, signal }) {
   const { settings } = await admin('GET', '/admin/config', { signal }),
     set = name => settings[name]?.value || undefined;
   let latest = {};
+  // Only root may choose a target or options.
+  const startConfigured = () => {
+    const target = set('backup.target');
+    if (!target) throw new Error('No backup target is configured. Set backup.target in the configuration.');
+    const send = () => admin('POST', '/admin/backup', { body: { target } });
+    return ask({ title: 'Back up now', text: `Writes a snapshot to ${target}.`, action: 'Start', send });
+  };
   const start = () => {
     const target = input({
         required: true,
@@ -133,7 +140,7 @@ export async function backups({ admin, signal }) {
         title: 'Back up now',
         text: 'Creates a point-in-time snapshot of the store. Later backups copy only new data.',
         signal,
-        start,
+        start: session.has('server') ? start : startConfigured,
         stop: () => admin('DELETE', '/admin/backup'),
         ended: () => 'Not run since startup.',
         read: async () => {

@@ -92,6 +92,13 @@ const succeeds = async promise => {
   }
 };
 
+const ROLE_FEATURES = { Viewer: ['view'], Administrator: ['view', 'operate'] };
+const roleFeatures = keys =>
+  adminRequest(keys, 'GET', '/console/rights').then(
+    rights => ROLE_FEATURES[rights.server_role] ?? [],
+    () => [],
+  );
+
 const isExpiring = keys => Date.parse(keys.until) - clock.now() < RENEWAL_MARGIN;
 const isSignedOut = keys => (keys.lastSignOut ?? '') !== lastSignOut();
 const isForThisConsole = keys => !!keys?.features && keys.endpoint === endpoint && !isSignedOut(keys);
@@ -123,11 +130,12 @@ export class Session extends EventTarget {
     const keys = await newKeys(longTermKey),
       identity = await action(keys, 'sts', 'GetCallerIdentity'),
       arn = text(identity, 'Arn');
-    const [server, identities] = await Promise.all([
+    const [server, identities, role] = await Promise.all([
       arn.endsWith(':root') && succeeds(adminRequest(longTermKey, 'GET', '/admin/status')),
       succeeds(action(longTermKey, 'iam', 'ListUsers', { MaxItems: 1 })),
+      arn.endsWith(':root') ? [] : roleFeatures(keys),
     ]);
-    const features = [server && 'server', identities && 'identities'].filter(Boolean);
+    const features = [server && 'server', identities && 'identities', ...role].filter(Boolean);
     return new Session(
       settings,
       { ...keys, accessKey: id, arn, account: text(identity, 'Account'), features },
@@ -159,7 +167,7 @@ export class Session extends EventTarget {
     const [identities, ownKeys] = await Promise.all(
       ['ListUsers', 'ListAccessKeys'].map(name => succeeds(action(keys, 'iam', name, { MaxItems: 1 }))),
     );
-    const features = [identities && 'identities', ownKeys && 'keys'].filter(Boolean);
+    const features = [identities && 'identities', ownKeys && 'keys', ...(await roleFeatures(keys))].filter(Boolean);
     return new Session(settings, {
       ...keys,
       accessKey: keys.id,
@@ -254,9 +262,14 @@ export class Session extends EventTarget {
     return this.#keys.name ?? (this.arn.endsWith(':root') ? this.accessKey : this.arn.split('/').pop());
   }
 
-  /** Checks a page requirement: 'server' for the admin API, 'identities' for IAM, or 'keys' for self-service keys. */
+  /**
+   * Checks a page requirement: 'server' for root, 'view' or 'operate' for a server role, which root has too, 'identities' for IAM,
+   * or 'keys' for self-service keys.
+   */
   has(feature) {
-    return !feature || this.#keys.features.includes(feature);
+    const { features } = this.#keys,
+      isRole = ROLE_FEATURES.Administrator.includes(feature);
+    return !feature || features.includes(feature) || (isRole && features.includes('server'));
   }
 
   /**

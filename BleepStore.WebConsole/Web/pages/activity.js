@@ -24,7 +24,7 @@ export const page = {
   route: 'activity',
   title: () => 'Activity',
   menu: { order: 45, icon: 'chart', label: 'Activity' },
-  needs: 'server',
+  needs: 'view',
   render: context => withKey(context, () => render(context)),
 };
 

@@ -31,7 +31,7 @@ export const page = {
   route: 'server/*part',
   title: ({ part }) => (partOf(part) ? `Server ${all[part][0].toLowerCase()}` : 'Server'),
   menu: { order: 50, icon: 'server', label: 'Server' },
-  needs: 'server',
+  needs: 'view',
 
   render: context =>
     withKey(context, async () => {

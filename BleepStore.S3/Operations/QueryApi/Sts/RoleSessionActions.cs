@@ -1,5 +1,6 @@
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Rules.Policies;
@@ -12,6 +13,8 @@ internal sealed class RoleSessionActions(
     IMetadataStore metadata,
     AccountDirectory accounts,
     QueryAuthorizer authorizer,
+    RoleHolders holders,
+    ServerRoles roles,
     RoleSessions sessions
 ) : IRoleSessionActions
 {
@@ -75,13 +78,43 @@ internal sealed class RoleSessionActions(
             }
         }
 
+        var held = await holders.FindAsync(role!, cancellationToken);
+        if (held != ServerRole.None && !await MayReachAsync(request, role!, held, cancellationToken))
+        {
+            var message = $"User: {request.Caller.Arn} is not authorized to perform: {AssumeRole} on resource: {arn}";
+            return QueryErrors.AccessDenied.WithMessage(message).WithCause(RoleSessions.DescribeUnnamed(role!, held));
+        }
+
         var isChained = request.Caller.Session is { Kind: SessionKind.Role };
         var options = new RoleSessionOptions(name, tags, sourceIdentity)
         {
             TransitiveKeys = transitiveKeys,
+            ServerRole = held,
             MaxSeconds = isChained ? StsLimits.MaxChainedSeconds : StsLimits.MaxRoleSeconds,
         };
         return await sessions.CreateAsync(request, role!, options, cancellationToken);
+    }
+
+    private async ValueTask<bool> MayReachAsync(
+        QueryRequest request,
+        IdentityRecord role,
+        ServerRole held,
+        CancellationToken cancellationToken
+    )
+    {
+        if (await roles.FindAsync(request.Caller, request.Incoming, action: null, cancellationToken) >= held)
+        {
+            return true;
+        }
+
+        // Anyone may have started this session before its role was named.
+        if (request.Caller.Session is { Kind: SessionKind.Role } session && session.ServerRole < held)
+        {
+            return false;
+        }
+
+        var policyRequest = authorizer.CreatePolicyRequest(request, AssumeRole, IdentityArn.Of(role));
+        return RoleHolders.KeepNamed(RoleSessions.FindTrustPolicy(role)!).Evaluate(policyRequest) == PolicyDecision.Allow;
     }
 
     // Normally, both the role's trust policy and the caller's policies must allow the action. The trust policy alone is sufficient if it

@@ -26,6 +26,9 @@ internal sealed record RoleSessionOptions(
     /// <summary>The verified web identity, or null if the caller used an access key.</summary>
     public WebIdentity? Identity { get; init; }
 
+    /// <inheritdoc cref="CallerSession.ServerRole"/>
+    public ServerRole ServerRole { get; init; }
+
     /// <summary>The keys of the tags that chained sessions inherit.</summary>
     public ImmutableArray<string> TransitiveKeys { get; init; } = [];
 
@@ -78,6 +81,7 @@ internal sealed class RoleSessions(IMetadataStore metadata, SessionIssuer issuer
             Tags = options.Tags,
             TransitiveKeys = options.TransitiveKeys,
             SourceIdentity = options.SourceIdentity,
+            ServerRole = options.ServerRole,
             Identity = options.Identity?.ForSession(),
             DirectoryUser = (request.Sender as Caller.Account)?.Session?.DirectoryUser,
         };
@@ -99,6 +103,10 @@ internal sealed class RoleSessions(IMetadataStore metadata, SessionIssuer issuer
             writeExtraElements?.Invoke(xml);
         });
     }
+
+    /// <summary>The operator's cause for a caller whom the trust policy of a server role's holder allows, but does not name.</summary>
+    public static string DescribeUnnamed(IdentityRecord role, ServerRole held) =>
+        $"The role {role.Name} leads to {ServerRoles.Describe(held)}, so its trust policy must name the user, role or provider.";
 
     /// <summary>The operator's cause for a role ARN that names no role.</summary>
     public static string DescribeMissing(string arn) => $"The role {LogText.Quote(arn)} does not exist.";

@@ -1,7 +1,9 @@
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Identities.Oidc;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Rules.Policies;
 using BleepStore.S3.Wire.Protocol;
 
@@ -16,6 +18,7 @@ internal sealed partial class WebIdentityActions(
     AccountDirectory accounts,
     WebIdentityValidator tokens,
     RoleSessions sessions,
+    RoleHolders holders,
     StoreRegion region,
     TimeProvider time,
     ILogger<WebIdentityActions> logger
@@ -78,6 +81,7 @@ internal sealed partial class WebIdentityActions(
                 return NotAuthorized.WithCause(RoleSessions.DescribeMissing(arn));
             }
 
+            options = options with { ServerRole = await holders.FindAsync(role, cancellationToken) };
             if (FindDistrust(request, role, options) is { } distrust)
             {
                 return NotAuthorized.WithCause(distrust);
@@ -156,11 +160,17 @@ internal sealed partial class WebIdentityActions(
             return RoleSessions.DescribeDistrust(role, untrusted);
         }
 
+        var assume = new PolicyRequest(Assume, IdentityArn.Of(role), caller, keys);
+        if (options.ServerRole != ServerRole.None && RoleHolders.KeepNamed(trust!).Evaluate(assume) != PolicyDecision.Allow)
+        {
+            return RoleSessions.DescribeUnnamed(role, options.ServerRole);
+        }
+
         var forTokens = trust! with
         {
             Statements = trust.Statements.RemoveAll(statement => !IsForTokens(statement, caller)),
         };
-        return forTokens.Evaluate(new PolicyRequest(Assume, IdentityArn.Of(role), caller, keys)) == PolicyDecision.Allow
+        return forTokens.Evaluate(assume) == PolicyDecision.Allow
             ? null
             : $"The trust policy of role {role.Name} allows {Assume} only through wildcards. Name the provider as a Federated principal.";
     }
