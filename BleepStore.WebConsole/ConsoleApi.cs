@@ -2,6 +2,7 @@ using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Wire.Protocol;
+using BleepStore.WebConsole.Identities;
 using BleepStore.WebConsole.SignIn;
 
 namespace BleepStore.WebConsole;
@@ -18,6 +19,7 @@ internal sealed partial class ConsoleApi(
     ConsolePermissions permissions,
     BucketSummaries summaries,
     FileMarks marks,
+    IdentityPermissions identities,
     OidcSignIn oidc,
     AuditLog audit,
     ILogger<ConsoleApi> logger
@@ -29,6 +31,7 @@ internal sealed partial class ConsoleApi(
 
     public const string MarksPath = ConsolePages.Path + "file-marks";
 
+    public const string IdentityPath = ConsolePages.Path + "identity-rights";
     private const string ArchivePath = ConsolePages.Path + "archive";
 
     private readonly RequestIds _requestIds = new();
@@ -41,7 +44,7 @@ internal sealed partial class ConsoleApi(
                 is
                     ("POST", ArchivePath or MarksPath)
                     or
-                    ("GET", PermissionsPath or BucketsPath)
+                    ("GET", PermissionsPath or BucketsPath or IdentityPath)
             || oidc.CanHandle(context)
         );
 
@@ -74,6 +77,7 @@ internal sealed partial class ConsoleApi(
                 {
                     ArchivePath => archive.WriteAsync(context, request, bucket ?? ""),
                     BucketsPath => summaries.WriteAsync(context, request),
+                    IdentityPath => identities.WriteAsync(context, request),
                     MarksPath => marks.WriteAsync(context, request, bucket ?? ""),
                     _ => permissions.WriteAsync(context, request, bucket),
                 }

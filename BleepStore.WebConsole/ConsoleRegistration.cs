@@ -1,4 +1,5 @@
 using BleepStore.S3.Operations.QueryApi.Sts;
+using BleepStore.WebConsole.Identities;
 using BleepStore.WebConsole.SignIn;
 
 namespace BleepStore.WebConsole;
@@ -17,6 +18,8 @@ internal static class ConsoleRegistration
         services.AddSingleton<ConsolePermissions>();
         services.AddSingleton<BucketSummaries>();
         services.AddSingleton<FileMarks>();
+        services.AddSingleton<DeletionPlanner>();
+        services.AddSingleton<IdentityPermissions>();
         services.AddSingleton<WebIdentityActions>();
         services.AddSingleton<OidcClient>();
         services.AddSingleton<OidcRoles>();

@@ -43,6 +43,7 @@ internal static class AdminRegistration
         services.AddSingleton<IAdminRoutes, EventRoutes>();
         services.AddSingleton<AdminAccounts>();
         services.AddSingleton<IAdminRoutes, IdentityRoutes>();
+        services.AddSingleton<IAdminRoutes, AccountStatusRoutes>();
         services.AddSingleton<IAdminRoutes, LdapRoutes>();
         services.AddSingleton<MinioKeys>();
         services.AddSingleton<IAdminRoutes, IamImportRoutes>();

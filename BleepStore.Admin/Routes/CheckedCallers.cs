@@ -35,7 +35,7 @@ internal sealed class CheckedCallers(
     {
         if (await metadata.FindIdentityAsync(account, IdentityKind.User, name, cancellationToken) is { } user)
         {
-            return await ForUserAsync(user, cancellationToken);
+            return await WithAccountStateAsync(await ForUserAsync(user, cancellationToken));
         }
 
         if (
@@ -49,7 +49,7 @@ internal sealed class CheckedCallers(
                 is { } role
         )
         {
-            return ForRole(role);
+            return await WithAccountStateAsync(ForRole(role));
         }
 
         if (AccessKeys.IsAccessKey(name) && await metadata.FindCredentialAsync(name, cancellationToken) is { } key)
@@ -60,7 +60,7 @@ internal sealed class CheckedCallers(
         return name switch
         {
             "anonymous" or "*" => new CheckedCaller(Caller.Anonymous.Instance),
-            "root" => new CheckedCaller(new Caller.Account(account, account, AccessKey: "", IsRoot: false)),
+            "root" => await WithAccountStateAsync(new(new Caller.Account(account, account, AccessKey: "", IsRoot: false))),
             _ => throw new AdminException(
                 AdminResponse.NotFound(
                     $"The account has no user {LogText.Quote(name)}, and no role or permanent access key has that name. "
@@ -68,6 +68,9 @@ internal sealed class CheckedCallers(
                 )
             ),
         };
+
+        async ValueTask<CheckedCaller> WithAccountStateAsync(CheckedCaller found) =>
+            await _causes.FindForAccountAsync(account, cancellationToken) is { } cause ? found with { Rejection = cause } : found;
     }
 
     private static Caller.Account CallerOf(IdentityRecord identity) =>
@@ -82,6 +85,14 @@ internal sealed class CheckedCallers(
 
     private async ValueTask<CheckedCaller> ForUserAsync(IdentityRecord user, CancellationToken cancellationToken)
     {
+        if (await FindRoleKeyAsync(user, cancellationToken) is { } roleKey)
+        {
+            return await ForKeyAsync(roleKey, cancellationToken) with
+            {
+                Note = $"The keys of this user act as an OpenID Connect sign-in to a role. This is the result for the key {roleKey.AccessKey}.",
+            };
+        }
+
         var checkedCaller = new CheckedCaller(CallerOf(user) with { User = user.Name }, _causes.FindForUser(user));
         foreach (var accessKey in user.AccessKeys)
         {
@@ -99,6 +110,27 @@ internal sealed class CheckedCallers(
         }
 
         return checkedCaller;
+    }
+
+    // Prefers a key that works, so that an expired one does not hide it.
+    private async ValueTask<CredentialRecord?> FindRoleKeyAsync(IdentityRecord user, CancellationToken cancellationToken)
+    {
+        CredentialRecord? found = null;
+        foreach (var accessKey in user.AccessKeys)
+        {
+            if (await metadata.FindCredentialAsync(accessKey, cancellationToken) is not { RoleSession: not null } key)
+            {
+                continue;
+            }
+
+            found = key;
+            if (await credentials.FindAsync(accessKey, cancellationToken) is { Active: true })
+            {
+                break;
+            }
+        }
+
+        return found;
     }
 
     private CheckedCaller ForRole(IdentityRecord role)

@@ -204,7 +204,7 @@ internal sealed class CredentialRoutes(
 
         if (IsInvalidName(body.DisplayName))
         {
-            return "display_name must be at most 128 visible characters.";
+            return "display_name must have 1 to 128 characters, and not only spaces.";
         }
 
         return IsInvalidName(body.Email) ? "email must be at most 128 visible characters." : null;

@@ -112,7 +112,7 @@ internal sealed class IdentityRoutes(
     {
         var root = await metadata.FindIdentityAsync(account.Id, IdentityKind.AccountRoot, "", cancellationToken);
         var source = root is null ? null : await declarations.FindSourceAsync(root, cancellationToken);
-        return new AccountView(account.Id, AccountNumber.Of(account.Id), account.DisplayName, account.Email, source);
+        return new AccountView(account.Id, AccountNumber.Of(account.Id), account.DisplayName, account.Email, root is not { IsDisabled: true }, source);
     }
 
     private async ValueTask<IdentityView> ViewAsync(IdentityRecord identity, CancellationToken cancellationToken)
@@ -322,6 +322,7 @@ internal sealed class IdentityRoutes(
         string Number,
         string DisplayName,
         string? Email,
+        bool Active,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? DeclaredIn = null
     );
 

@@ -146,6 +146,11 @@ internal sealed class IdentityEditor(
             await check.CheckAsync(deletion, cancellationToken);
         }
 
+        if (FindObstacle(identity) is { } obstacle)
+        {
+            return obstacle;
+        }
+
         await foreach (var key in EnumerateKeysAsync(identity, cancellationToken))
         {
             if (await credentials.DeleteAsync(key, cancellationToken) is { } conflict)
@@ -154,16 +159,21 @@ internal sealed class IdentityEditor(
             }
         }
 
-        foreach (var name in identity.InlinePolicies.Keys)
+        // One command, so that an interruption cannot leave an Allow without its Deny.
+        var command = new ReviseIdentity(identity.AccountId, identity.Kind, identity.Name, WithoutAccess)
         {
-            await ChangeAsync(identity, new RemoveInlinePolicy(name), cancellationToken);
-        }
-
-        await ChangeAsync(
-            identity,
-            new ChangeAccess { Detach = Attachments(identity.AttachedPolicies), Leave = identity.Groups },
-            cancellationToken
-        );
+            Time = time.GetUtcNow(),
+            ExpectedId = identity.Id,
+        };
+        await metadata.ExecuteAsync(command, cancellationToken);
         return null;
     }
+
+    private static IdentityRecord? WithoutAccess(IdentityRecord? identity) =>
+        identity is null ? null : identity with { InlinePolicies = identity.InlinePolicies.Clear(), AttachedPolicies = [], Groups = [] };
+
+    private string? FindObstacle(IdentityRecord identity) =>
+        identity.References > 0
+            ? $"The group {identity.Name} still has members. Remove them first."
+            : identity.AccessKeys.Select(credentials.FindDeletionObstacle).FirstOrDefault(obstacle => obstacle is not null);
 }

@@ -49,6 +49,14 @@ internal sealed partial class IdentityPolicies(
     {
         var key = caller.KeyPolicy is { } text ? loader.Compile(text, "the policy of the access key") : null;
         var identity = await FindIdentityPoliciesAsync(loader, caller, cancellationToken);
+        if (caller.KeyOwner is { } owner)
+        {
+            var asOwner = caller with { Session = null, User = owner, IdentityId = null };
+            var denials = (await FindIdentityPoliciesAsync(loader, asOwner, cancellationToken)).ToBuilder();
+            RemoveGrants(denials, first: 0);
+            identity = identity.AddRange(denials);
+        }
+
         var session = await FindSessionPoliciesAsync(loader, caller, cancellationToken);
         if (loader.Problem is not { } problem)
         {

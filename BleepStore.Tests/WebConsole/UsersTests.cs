@@ -23,7 +23,7 @@ public sealed class UsersTests(ConsoleFixture bed) : ConsoleTest(bed)
         await Page.GetByText(key).WaitForAsync();
         (await Page.ContentAsync()).ShouldNotContain(secret);
 
-        await Page.GetByText($"Can list files and read files in {Bucket}.").WaitForAsync();
+        await Page.GetByText("read the tags of files").WaitForAsync();
 
         await Button("More actions for Permissions").ClickAsync();
         await Page.GetByRole(AriaRole.Menuitem, new() { Name = "Create inline policy" }).ClickAsync();
@@ -201,7 +201,7 @@ public sealed class UsersTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task An_account_is_created_with_a_key_that_can_be_disabled()
+    public async Task An_account_is_created_with_a_key_and_can_be_turned_off()
     {
         await SignInAsync("#/users/accounts");
         await Button("New account").ClickAsync();
@@ -210,6 +210,7 @@ public sealed class UsersTests(ConsoleFixture bed) : ConsoleTest(bed)
         var key = await Dialog.GetByLabel("Access key", new() { Exact = true }).InputValueAsync();
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Done" }).ClickAsync();
         await Button($"Turn off: {Name}").ClickAsync();
+        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Turn off" }).ClickAsync();
         await Button($"Turn on: {Name}").WaitForAsync();
         await Page.GetByText(key).WaitForAsync();
     }

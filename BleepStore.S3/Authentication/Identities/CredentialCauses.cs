@@ -20,6 +20,11 @@ internal sealed class CredentialCauses(IMetadataStore metadata, ExternalUserSett
             return $"The access key {LogText.Quote(AccessKeys.Mask(accessKey))} does not exist.{hint}";
         }
 
+        if (await FindForAccountAsync(key.AccountId, cancellationToken) is { } accountCause)
+        {
+            return accountCause;
+        }
+
         var name = $"The access key {LogText.Quote(accessKey)}";
         if (key.ExpiresAt is { } expiry && expiry <= time.GetUtcNow())
         {
@@ -52,6 +57,11 @@ internal sealed class CredentialCauses(IMetadataStore metadata, ExternalUserSett
     /// <summary>Returns why a session that has not expired was rejected.</summary>
     public async ValueTask<string?> FindForSessionAsync(SessionGrant grant, CancellationToken cancellationToken)
     {
+        if (await FindForAccountAsync(grant.AccountId, cancellationToken) is { } accountCause)
+        {
+            return accountCause;
+        }
+
         if (await metadata.FindDisabledGroupAsync(grant, cancellationToken) is { } group)
         {
             return $"The session ended with its user's access, because the group {LogText.Quote(group)} is disabled.";
@@ -97,6 +107,12 @@ internal sealed class CredentialCauses(IMetadataStore metadata, ExternalUserSett
             ? $"The session's user or role {LogText.Quote(grant.Principal)} was deleted or renamed."
             : "The access key that created the session has been replaced, or that key or its user was disabled until just now.";
     }
+
+    /// <summary>Returns why none of an account's credentials work, or null if the account is on.</summary>
+    public async ValueTask<string?> FindForAccountAsync(string accountId, CancellationToken cancellationToken) =>
+        await metadata.IsAccountDisabledAsync(accountId, cancellationToken)
+            ? $"The account {LogText.Quote(accountId)} is turned off."
+            : null;
 
     /// <summary>Returns why none of a user's credentials work, or null if the user is active.</summary>
     public string? FindForUser(IdentityRecord user)

@@ -112,12 +112,18 @@ internal sealed class CredentialStore(
         return (credential, secret);
     }
 
+    /// <summary>Returns why an access key cannot be deleted, or null.</summary>
+    public string? FindDeletionObstacle(string accessKey) =>
+        configured.Keys.Contains(accessKey)
+            ? $"The access key {accessKey} is defined in the configuration. Remove it there and restart the server, or disable it."
+            : null;
+
     /// <summary>Deletes an access key. Returns a conflict message, or null on success.</summary>
     public async ValueTask<string?> DeleteAsync(CredentialRecord credential, CancellationToken cancellationToken)
     {
-        if (configured.Keys.Contains(credential.AccessKey))
+        if (FindDeletionObstacle(credential.AccessKey) is { } obstacle)
         {
-            return $"The access key {credential.AccessKey} is defined in the configuration. Remove it there and restart the server, or disable it.";
+            return obstacle;
         }
 
         await metadata.ExecuteAsync(

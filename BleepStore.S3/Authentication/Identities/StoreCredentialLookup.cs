@@ -18,6 +18,7 @@ internal sealed class StoreCredentialLookup(
     SessionTokens tokens,
     FallbackRootSecret fallback,
     ExternalUserSettings external,
+    AccountNames names,
     TimeProvider time
 ) : ICredentialLookup
 {
@@ -55,7 +56,7 @@ internal sealed class StoreCredentialLookup(
                 record.PrincipalId,
                 cancellationToken
             );
-        var isActive = record.Active && (user is null || external.Admits(user, time));
+        var isActive = record.Active && (user is null || external.Admits(user, time)) && await IsOnAsync(record.AccountId, cancellationToken);
         if (record.RoleSession is not null)
         {
             var disabled = await metadata.FindDisabledGroupAsync(
@@ -147,7 +148,7 @@ internal sealed class StoreCredentialLookup(
             }
         }
 
-        if (await metadata.FindDisabledGroupAsync(grant, cancellationToken) is not null)
+        if (!await IsOnAsync(grant.AccountId, cancellationToken) || await metadata.FindDisabledGroupAsync(grant, cancellationToken) is not null)
         {
             return null;
         }
@@ -193,6 +194,10 @@ internal sealed class StoreCredentialLookup(
             ? causes.FindForSessionAsync(grant, cancellationToken)
             : causes.FindForKeyAsync(accessKey, cancellationToken);
     }
+
+    // The root account cannot be turned off, so its requests need no lookup.
+    private async ValueTask<bool> IsOnAsync(string accountId, CancellationToken cancellationToken) =>
+        accountId == names.RootId || !await metadata.IsAccountDisabledAsync(accountId, cancellationToken);
 
     // The key of an OpenID Connect user acts as a role session, and ends with the role or the provider.
     private async ValueTask<Credential?> FindRoleKeyAsync(CredentialRecord record, CancellationToken cancellationToken)
@@ -241,6 +246,7 @@ internal sealed class StoreCredentialLookup(
         {
             KeyPolicy = record.Policy,
             IsExpiringKey = true,
+            KeyOwner = record.PrincipalId,
             SourceKey = SourceKey.Create(record.AccessKey, secret, record.CreatedAt),
         };
         Reserve(record.RoleSession + record.Policy, role);

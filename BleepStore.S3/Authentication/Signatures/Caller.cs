@@ -84,6 +84,9 @@ internal abstract record Caller
         /// <summary>True for a long-term key that has an expiration.</summary>
         public bool IsExpiringKey { get; init; }
 
+        /// <summary>For the key of an OpenID Connect user, the IAM user that has the key. Its Deny statements apply, and its grants do not.</summary>
+        public string? KeyOwner { get; init; }
+
         /// <summary>Values for <c>aws:PrincipalTag</c>. Session tags override user or role tags.</summary>
         public ImmutableArray<KeyValuePair<string, string>> Tags { get; init; } = [];
 

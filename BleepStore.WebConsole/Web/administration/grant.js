@@ -1,10 +1,11 @@
 // A form that grants common permissions without requiring a policy document.
 import keyActions from '../generated/key-actions.js';
 import { h } from '../lib/dom.js';
+import { jsonText } from '../lib/edits.js';
 import { field, select } from '../lib/forms.js';
 import { text } from '../lib/xml.js';
 import { policyText } from '../panels/policies.js';
-import { saveInlinePolicy } from './iam.js';
+import { documentIn, listed, saveInlinePolicy } from './iam.js';
 
 const ALL = '*',
   ADMINISTRATOR = 'arn:aws:iam::aws:policy/AdministratorAccess';
@@ -13,9 +14,22 @@ const SERVER_ROLES = {
   operate: ['BleepStoreAdministrator', 'Server administrator: also operate disks, nodes and backups'],
 };
 const deeds = {
-  read: ['s3:ListBucket', 's3:GetObject'],
+  read: [...keyActions.read.listing, ...keyActions.read.files, ...keyActions.read.bucket],
   change: [...keyActions.write.listing, ...keyActions.write.files, ...keyActions.write.bucket],
 };
+
+/** Returns the ARN of a managed policy with this document. An earlier grant may have left one with the name, which may have been edited. */
+async function savePolicy(iam, name, document) {
+  const existing = await listed(iam, 'ListPolicies', 'Policies', { Scope: 'Local' });
+  for (let number = 1; ; number++) {
+    const candidate = number === 1 ? name : `${name}-${number}`,
+      taken = existing.find(policy => text(policy, 'PolicyName').toLowerCase() === candidate.toLowerCase());
+    if (!taken) return text(await iam('CreatePolicy', { PolicyName: candidate, PolicyDocument: document }), 'Arn');
+    const arn = text(taken, 'Arn'),
+      version = await iam('GetPolicyVersion', { PolicyArn: arn, VersionId: text(taken, 'DefaultVersionId') });
+    if (documentIn(version, 'Document') === jsonText(document)) return arn;
+  }
+}
 
 /** Returns the form fields and a function that applies them to a user, group or role. `none` labels the option for no access. */
 export async function granting({ s3, session }, none) {
@@ -73,8 +87,7 @@ export async function granting({ s3, session }, none) {
       } catch (e) {
         if (e.code !== 'LimitExceeded') throw e;
         // IAM's quota for a user's inline policies holds only two write grants.
-        const created = await iam('CreatePolicy', { PolicyName: `${name}-${policy}`, PolicyDocument: document });
-        return iam(`Attach${kind.word}Policy`, { ...who, PolicyArn: text(created, 'Arn') });
+        return iam(`Attach${kind.word}Policy`, { ...who, PolicyArn: await savePolicy(iam, `${name}-${policy}`, document) });
       }
     },
   };

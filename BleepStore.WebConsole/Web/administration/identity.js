@@ -11,20 +11,36 @@ import { edit } from '../panels/editor.js';
 import { badge, entries, group, line, panels } from '../panels/panels.js';
 import { explainPolicy, identityExamples, policySummary, summaryLimits } from '../panels/policies.js';
 import { showSecret } from '../panels/secret.js';
+import { askToDelete } from './deletion.js';
 import { granting } from './grant.js';
 import { documentIn, kinds, listed, mayChange, saveInlinePolicy } from './iam.js';
 import { policyCheck } from './policy-check.js';
+import { isExpired, isInDirectory, readIdentity, stateBadge, status } from './state.js';
 
 const done = request => request.then(() => true);
 
 /** Creates an access key and shows its secret. `user` defaults to the signed-in user. */
 export async function newKey(iam, user) {
-  const xml = await iam('CreateAccessKey', user === undefined ? {} : { UserName: user });
+  const xml = await iam('CreateAccessKey', user === undefined ? {} : { UserName: user }).catch(e => {
+    throw e.code === 'LimitExceeded' ? new Error('The limit of access keys is reached. Delete a key first.') : e;
+  });
   return showSecret(
     user === undefined ? 'Your new access key' : `New access key for ${user}`,
     text(xml, 'AccessKeyId'),
     text(xml, 'SecretAccessKey'),
   );
+}
+
+export const keyBadge = key =>
+  isExpired(key) ? badge('Expired', 'bad') : text(key, 'Status') !== 'Active' && badge('Off', 'bad');
+
+export function describeKey(key) {
+  const [label, role, expiry] = ['Label', 'RoleName', 'Expiration'].map(name => text(key, name));
+  return [
+    label,
+    `Created ${date(text(key, 'CreateDate'))}${expiry ? `, ${isExpired(key) ? 'expired' : 'expires'} ${date(expiry)}` : ''}`,
+    role && `Acts as the role ${role}`,
+  ];
 }
 
 /** Lists a user's access keys. `user` defaults to the signed-in user. */
@@ -45,8 +61,8 @@ export const keys = ({ iam, session, signal }, user, may) =>
               about = { ...who, AccessKeyId: id };
             return {
               title: h('code', {}, id),
-              badge: isOn ? isOwn && badge('Current session') : badge('Off', 'bad'),
-              text: `Created ${date(text(key, 'CreateDate'))}`,
+              badge: keyBadge(key) || (isOwn && badge('Current session')),
+              text: describeKey(key),
               actions:
                 may && !isOwn
                   ? [
@@ -77,9 +93,11 @@ export const keys = ({ iam, session, signal }, user, may) =>
 
 const groupsOf = ({ iam, signal }, user, may) =>
   line('Groups', signal, async changed => {
-    const mine = (await listed(iam, 'ListGroupsForUser', 'Groups', { UserName: user })).map(g => text(g, 'GroupName'));
+    const joined = await listed(iam, 'ListGroupsForUser', 'Groups', { UserName: user }),
+      mine = joined.map(g => text(g, 'GroupName'));
     const join = async () => {
       const others = (await listed(iam, 'ListGroups', 'Groups'))
+        .filter(g => !isInDirectory(g))
         .map(g => text(g, 'GroupName'))
         .filter(n => !mine.includes(n));
       if (!others.length) throw new Error('No groups are available. Create one on the Groups tab.');
@@ -102,10 +120,11 @@ const groupsOf = ({ iam, signal }, user, may) =>
       more:
         mine.length > 0 &&
         entries(
-          mine.map(name => ({
+          mine.map((name, i) => ({
+            badge: stateBadge(joined[i]),
+            text: isInDirectory(joined[i]) && 'The directory controls this membership.',
             title: h('a', { href: href('users/*part', { part: `groups/${name}` }) }, name),
-            actions: may
-              ? [['Leave', 'close', () => done(iam('RemoveUserFromGroup', { UserName: user, GroupName: name }))]]
+            actions: may && !isInDirectory(joined[i]) ? [['Leave', 'close', () => done(iam('RemoveUserFromGroup', { UserName: user, GroupName: name }))]]
               : [],
           })),
           changed,
@@ -192,7 +211,7 @@ const policies = ({ iam, s3, session, signal }, kind, name, may) =>
         all = (await listed(iam, 'ListPolicies', 'Policies'))
           .map(p => [text(p, 'Arn'), text(p, 'PolicyName')])
           .filter(([arn]) => !arns.includes(arn));
-      const choice = select(all, all[0]?.[0]);
+      const choice = select([['', 'Choose a policy'], ...all], '', { required: true });
       return ask(
         {
           title: `Attach a policy to ${name}`,
@@ -232,7 +251,13 @@ const policies = ({ iam, s3, session, signal }, kind, name, may) =>
                     [
                       'Detach',
                       'close',
-                      () => done(iam(`Detach${word}Policy`, { ...who, PolicyArn: text(p, 'PolicyArn') })),
+                      () =>
+                        confirm({
+                          title: `Detach ${text(p, 'PolicyName')} from ${name}?`,
+                          text: 'What the policy allows or denies stops applying, also to you if you depend on it.',
+                          action: 'Detach',
+                          send: () => done(iam(`Detach${word}Policy`, { ...who, PolicyArn: text(p, 'PolicyArn') })),
+                        }),
                     ],
                   ]
                 : [],
@@ -243,7 +268,13 @@ const policies = ({ iam, s3, session, signal }, kind, name, may) =>
               actions: may
                 ? [
                     ['Change', 'edit', () => write(p.textContent, documents[i])],
-                    ['Remove', 'trash', () => saveInlinePolicy(iam, kind, name, p.textContent, documents[i])],
+                    ['Remove', 'trash', () =>
+                        confirm({
+                          title: `Delete the policy ${p.textContent}?`,
+                          text: 'Its text is not kept.',
+                          action: 'Delete',
+                          send: () => saveInlinePolicy(iam, kind, name, p.textContent, documents[i]),
+                        })],
                   ]
                 : [],
             })),
@@ -283,54 +314,42 @@ const trust = ({ iam, signal }, name, may) =>
     };
   });
 
-/** IAM requires an identity's keys, memberships and policies to be removed before it is deleted. */
-async function remove(iam, kind, name) {
-  const { word } = kind,
-    who = { [kind.name]: name },
-    each = async (action, list, act) => {
-      for (const member of await listed(iam, action, list, who)) await act(member);
-    };
-  if (word === 'User') {
-    await each('ListAccessKeys', 'AccessKeyMetadata', key =>
-      iam('DeleteAccessKey', { ...who, AccessKeyId: text(key, 'AccessKeyId') }),
-    );
-    await each('ListGroupsForUser', 'Groups', g =>
-      iam('RemoveUserFromGroup', { ...who, GroupName: text(g, 'GroupName') }),
-    );
-  }
-  if (word === 'Group')
-    await each('GetGroup', 'Users', u => iam('RemoveUserFromGroup', { ...who, UserName: text(u, 'UserName') }));
-  await each(`ListAttached${word}Policies`, 'AttachedPolicies', p =>
-    iam(`Detach${word}Policy`, { ...who, PolicyArn: text(p, 'PolicyArn') }),
-  );
-  await each(`List${word}Policies`, 'PolicyNames', p =>
-    iam(`Delete${word}Policy`, { ...who, PolicyName: p.textContent }),
-  );
-  return iam(`Delete${word}`, who);
-}
-
-export async function identityPage(context, place, name) {
-  const { iam, session, signal } = context,
+export async function identityPage(page, place, name) {
+  const { admin, session, signal } = page,
     kind = kinds[place],
-    may = await mayChange(context),
-    isSelf = place === 'users' && session.arn.endsWith(`user/${name}`);
-  await iam(`Get${kind.word}`, { [kind.name]: name });
+    isSelf = place === 'users' && session.arn.endsWith(`user/${name}`),
+    check = place === 'users' && session.has('server') && policyCheck(page, name);
+  // Any change can outdate the result of the check.
+  const changing = (call, isChange) => (first, ...rest) => {
+    if (check && isChange(first)) check.draw();
+    return call(first, ...rest);
+  };
+  const context = {
+    ...page,
+    iam: changing(page.iam, action => !/^(Get|List)/.test(action)),
+    admin: changing(admin, method => method !== 'GET'),
+  };
+  const identity = await readIdentity(page.iam, kind, name),
+    { actions } = await admin('GET', '/console/identity-rights', { query: { kind: kind.one, name }, signal }),
+    may = pattern => actions.some(action => pattern.test(action)),
+    mayJoin = place === 'users' && (await mayChange(page));
   const gone = () => {
     say(`${name} deleted`);
     location.hash = href('users/*part', { part: place === 'users' ? '' : place });
     return false;
   };
   return panels(
-    place === 'users' && group('Credentials', keys(context, name, may)),
+    group('Summary', status(context, kind, name)),
+    place === 'users' && group('Credentials', keys(context, name, may(/^(Create|Update|Delete)AccessKey$/))),
     group(
       'Access',
-      policies(context, kind, name, may),
-      place === 'users' && groupsOf(context, name, may),
-      place === 'users' && session.has('server') && policyCheck(context, name),
-      place === 'groups' && members(context, name, may),
-      place === 'roles' && trust(context, name, may),
+      policies(context, kind, name, may(/^(Put|Attach|Detach|Delete).+Policy$/)),
+      place === 'users' && groupsOf(context, name, mayJoin),
+      check,
+      place === 'groups' && members(context, name, !isInDirectory(identity) && may(/^(AddUserTo|RemoveUserFrom)Group$/)),
+      place === 'roles' && trust(context, name, may(/^UpdateAssumeRolePolicy$/)),
     ),
-    may &&
+    may(/^Delete(User|Group|Role)$/) &&
       !isSelf &&
       group(
         'Danger zone',
@@ -345,12 +364,7 @@ export async function identityPage(context, place, name) {
             [
               'Delete',
               async () =>
-                (await confirm({
-                  title: `Delete ${name}?`,
-                  text: 'This cannot be undone.',
-                  action: 'Delete',
-                  send: () => done(remove(iam, kind, name)),
-                })) && gone(),
+                (await askToDelete(context, { kind: kind.one, name, title: `Delete ${name}?`, text: 'This cannot be undone.' })) && gone(),
               { look: 'danger' },
             ],
           ],

@@ -1,5 +1,5 @@
 // The lists of users, groups, roles and policies.
-import { ask, confirm } from '../lib/dialogs.js';
+import { ask } from '../lib/dialogs.js';
 import { button, h, icon } from '../lib/dom.js';
 import { pairsText, saveEdit } from '../lib/edits.js';
 import { field, input } from '../lib/forms.js';
@@ -11,9 +11,11 @@ import { text } from '../lib/xml.js';
 import { edit } from '../panels/editor.js';
 import { entries, facts, group, line, panels } from '../panels/panels.js';
 import { explainPolicy, identityExamples, policySummary, policyText, summaryLimits } from '../panels/policies.js';
+import { askToDelete } from './deletion.js';
 import { granting } from './grant.js';
 import { keys, newKey } from './identity.js';
 import { documentIn, kinds, listed, NAME, pageOf } from './iam.js';
+import { stateBadge } from './state.js';
 import * as userSummary from './user-summary.js';
 
 const to = part => href('users/*part', { part });
@@ -82,6 +84,7 @@ function create({ iam, session }, place, grid) {
       check: explainPolicy,
       above: field('Name', name),
       send: async value => {
+        if (value.includes(':::BUCKET')) throw new Error('Replace BUCKET with the name of a bucket.');
         await iam('CreatePolicy', { PolicyName: name.value, PolicyDocument: value });
         say(`${name.value} created`);
         grid.reload();
@@ -119,6 +122,7 @@ export function list(context, place, may) {
   const make = attempt(() => (place === 'users' ? createUser(context) : create(context, place, grid))),
     add = may && button(label, make, { look: 'main', icon: 'plus' }),
     part = row => `${place}/${isPolicy ? row.arn : row.name}`;
+  const search = h('input', { type: 'search', placeholder: `Find ${place}`, 'aria-label': `Find ${place}` });
   const grid = new Grid(
     {
       label: members,
@@ -131,10 +135,13 @@ export function list(context, place, may) {
         { title: isPolicy ? 'Used by' : 'Created', look: summary ? 'wide widest soft' : 'wide soft' },
       ],
       load: async marker => {
-        const page = await pageOf(iam, action, members, {}, marker);
+        const wanted = search.value.trim().toLowerCase(),
+          page = wanted ? { members: await listed(iam, action, members) } : await pageOf(iam, action, members, {}, marker),
+          isWanted = m => text(m, isPolicy ? 'PolicyName' : kinds[place].name).toLowerCase().includes(wanted);
         return {
           next: page.next,
-          rows: page.members.map(m => ({
+          rows: page.members.filter(isWanted).map(m => ({
+            member: m,
             name: text(m, isPolicy ? 'PolicyName' : kinds[place].name),
             arn: text(m, 'Arn'),
             created: text(m, 'CreateDate'),
@@ -148,12 +155,12 @@ export function list(context, place, may) {
       },
       row: row => ({
         cells: [
-          h('a', { href: to(part(row)) }, icon(picture), h('span', {}, row.name)),
+          h('a', { href: to(part(row)) }, icon(picture), h('span', {}, row.name), stateBadge(row.member)),
           ...(summary?.cells(row) ?? []),
           isPolicy ? row.uses : day(row.created),
         ],
       }),
-      empty: () => [
+      empty: () => search.value.trim() ? [icon('search'), h('h2', {}, 'Nothing found')] : [
         icon(picture),
         h('h2', {}, none),
         h('p', {}, hint),
@@ -162,7 +169,9 @@ export function list(context, place, may) {
     },
     signal,
   );
-  return { add, element: grid.element };
+  search.addEventListener('input', () => grid.reload());
+  const toolbar = h('div', { class: 'toolbar' }, h('div', { class: 'search' }, icon('search'), search));
+  return { add, toolbar, element: grid.element };
 }
 
 const MAX_POLICY_VERSIONS = 5;
@@ -234,21 +243,17 @@ async function holdersOf(iam, arn) {
 }
 
 /** Renders the details page for a managed policy. */
-export async function managedPolicy({ iam, signal }, arn, may) {
+export async function managedPolicy(context, arn, may) {
+  const { iam, signal } = context;
   const isOwn = !arn.startsWith('arn:aws:iam::aws:');
   const holders = await holdersOf(iam, arn);
-  const write = async current => {
-    for (const [place, name] of current)
-      await iam(`Detach${kinds[place].word}Policy`, { PolicyArn: arn, [kinds[place].name]: name });
-    for (const id of await otherVersions(iam, arn)) await iam('DeletePolicyVersion', { PolicyArn: arn, VersionId: id });
-    await iam('DeletePolicy', { PolicyArn: arn });
-  };
   const remove = async () => {
-    const isGone = await confirm({
+    const isGone = await askToDelete(context, {
+      kind: 'policy',
+      name: arn.split('/').pop(),
       title: 'Delete this policy?',
       text: holders.length ? 'It will be detached from all users, groups and roles.' : 'This cannot be undone.',
-      action: 'Delete',
-      send: () =>
+      around: write =>
         saveEdit({
           seen: holders,
           read: () => holdersOf(iam, arn),
@@ -300,5 +305,5 @@ export const self = context =>
         ['ARN', h('code', {}, context.session.arn)],
       ]),
     ),
-    group('Credentials', keys(context, undefined, true)),
+    !context.session.arn.includes(':assumed-role/') && group('Credentials', keys(context, undefined, true)),
   );

@@ -1,6 +1,7 @@
 // Checks a user's permission with the server's own evaluator. Only the server's root credentials can do so.
 import { fill, h } from '../lib/dom.js';
 import { field, form, input, select } from '../lib/forms.js';
+import { explained } from '../lib/session.js';
 import { badge, line } from '../panels/panels.js';
 
 const actions = [
@@ -35,16 +36,18 @@ export const policyCheck = ({ admin, signal }, user) =>
       ),
       resource = input({ placeholder: 'photos/cat.jpg' }),
       condition = input({ placeholder: 'aws:SourceIp=192.0.2.7' }),
+      key = input({}),
       result = h('div', { class: 'stack', role: 'status' });
+    for (const control of [action, resource, condition, key]) control.addEventListener('input', () => fill(result));
     const send = async () => {
       fill(result);
       const query = {
-        user,
+        user: key.value.trim() || user,
         action: action.value,
-        resource: resource.value || '*',
+        resource: resource.value.trim() || '*',
         context: condition.value.trim() || undefined,
       };
-      fill(result, describe(await admin('GET', '/admin/policy-check', { query, signal })));
+      fill(result, describe(await admin('GET', '/admin/policy-check', { query, signal }).catch(explained)));
       return false;
     };
     return {
@@ -57,6 +60,7 @@ export const policyCheck = ({ admin, signal }, user) =>
           field('Action', action),
           field('Bucket or file', resource),
           field('Request value', condition, 'Optional. A condition key and its value.'),
+          field('Key ID', key, 'Optional. Checks one of the user’s keys.'),
         ),
         result,
       ),

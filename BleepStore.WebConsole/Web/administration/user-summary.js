@@ -4,6 +4,7 @@ import { count, number } from '../lib/format.js';
 import { detail } from '../lib/grid.js';
 import { text } from '../lib/xml.js';
 import { listed } from './iam.js';
+import { isExpired, stateBadge } from './state.js';
 
 const MAX_NAMES = 2;
 
@@ -16,10 +17,10 @@ export const columns = [
 /** The `details` option of the grid. */
 export const details = iam => ({
   batchSize: 4,
-  load: users => Promise.all(users.map(user => summarize(iam, user.name))),
+  load: users => Promise.all(users.map(user => summarize(iam, user))),
 });
 
-async function summarize(iam, name) {
+async function summarize(iam, { name, member }) {
   // The user may have been deleted since the list was loaded.
   const read = (action, list, map) =>
     listed(iam, action, list, { UserName: name }).then(
@@ -34,7 +35,7 @@ async function summarize(iam, name) {
     read('ListUserPolicies', 'PolicyNames', policy => policy.textContent),
     read('ListAccessKeys', 'AccessKeyMetadata', key => ({
       id: text(key, 'AccessKeyId'),
-      isActive: text(key, 'Status') === 'Active',
+      isActive: text(key, 'Status') === 'Active' && !isExpired(key) && !stateBadge(member),
     })),
   ]);
   return { groups, policies: attached && inline && [...attached, ...inline], keys };

@@ -47,7 +47,7 @@ export function keyFields(isOptional) {
       access.value && {
         name: name.value,
         writes: access.value === 'write',
-        prefix: folder.value.replace(/[^/]$/, '$&/'),
+        prefix: folder.value.replace(/(^|\/)\*+$/, '$1').replace(/[^/]$/, '$&/'),
         expires: days.value ? new Date(+clock.now() + days.value * 86_400_000) : undefined,
       },
   };

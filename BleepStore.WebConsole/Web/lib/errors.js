@@ -7,9 +7,9 @@ const words = {
   BucketNotEmpty: 'The bucket still contains objects or versions. Empty it first.',
   EntityTooLarge: 'The upload exceeds the server’s size limit.',
   InsufficientStorage: 'The server’s disk is full. Free some space, then try again.',
-  InvalidAccessKeyId: 'Unknown or deactivated access key. Check it for typos.',
+  InvalidAccessKeyId: 'Unknown or deactivated access key. Check it for typos. It may also have expired, or its user or account may be disabled.',
   InvalidBucketName: 'Use 3 to 63 lowercase letters, digits and hyphens, such as holiday-photos.',
-  InvalidClientTokenId: 'Unknown or deactivated access key. Check it for typos.',
+  InvalidClientTokenId: 'Unknown or deactivated access key. Check it for typos. It may also have expired, or its user or account may be disabled.',
   InvalidObjectState: 'The file is archived. Choose Restore from archive first.',
   InvalidTag: 'A tag is too long or contains an invalid character.',
   KeyTooLongError: 'That name is too long.',
@@ -47,6 +47,10 @@ export function explain(error) {
 
   const target = error.detail?.('ArgumentName1');
   if (target) return `${error.message}: ${target}. ${error.detail('ArgumentValue1') ?? ''}`;
+
+  const [deleted] = /\bA(?:ID|RO)A[A-Z0-9]+/.exec(`${error.message} ${error.detail?.('Detail')}`) ?? [];
+  if (deleted && error.message.startsWith('Invalid principal'))
+    return `The policy names a user or role that was deleted, which it shows as ${deleted}. Edit the policy, and remove that principal or its statement.`;
 
   // The server names the policy or setting that denied a request, if the caller may know it.
   if (error.code === 'AccessDenied' && error.message && !/^Access ?Denied\.?$/i.test(error.message))

@@ -21,6 +21,8 @@ export const page = {
     const { bucket } = context.params,
       { s3: suggested, region } = context.settings,
       { may } = await placeOf(context, bucket);
+    // A user who may list only some folders gets examples for the first.
+    const [prefix = ''] = (await context.session.permissions(context.signal, bucket, '')).folders ?? [];
     const endpoint = input({
       class: 'code',
       value: chosenEndpoint ?? suggested,
@@ -29,7 +31,7 @@ export const page = {
         code.draw();
       },
     });
-    const code = clientCode(() => ({ endpoint: endpoint.value.trim(), region, bucket, prefix: '' }));
+    const code = clientCode(() => ({ endpoint: endpoint.value.trim(), region, bucket, prefix }));
     const newKey =
       context.session.has('identities') &&
       button('New key', () => askKey(context, bucket, endpoint.value.trim()), { look: 'main', icon: 'plus' });

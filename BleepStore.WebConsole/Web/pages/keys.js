@@ -1,14 +1,15 @@
 // The expiring access keys that directory and OpenID Connect users create for themselves.
 import { listed } from '../administration/iam.js';
+import { describeKey, keyBadge } from '../administration/identity.js';
 import { ask, confirm } from '../lib/dialogs.js';
 import { h } from '../lib/dom.js';
 import { date } from '../lib/format.js';
 import { field, input } from '../lib/forms.js';
 import { heading } from '../lib/page.js';
 import { action, directoryKeys, explained } from '../lib/session.js';
-import { clock } from '../lib/sign.js';
+
 import { text } from '../lib/xml.js';
-import { badge, entries, group, line, panels } from '../panels/panels.js';
+import { entries, group, line, panels } from '../panels/panels.js';
 import { showSecret } from '../panels/secret.js';
 
 export const page = {
@@ -53,15 +54,11 @@ const ownKeys = context =>
     const found = await listed(context.iam, 'ListAccessKeys', 'AccessKeyMetadata');
     const describe = key => {
       const id = text(key, 'AccessKeyId'),
-        expiry = text(key, 'Expiration'),
         send = () => context.iam('DeleteAccessKey', { AccessKeyId: id }).then(() => true, explained);
       return {
         title: h('code', {}, id),
-        badge:
-          Date.parse(expiry) <= clock.now()
-            ? badge('Expired', 'bad')
-            : text(key, 'Status') !== 'Active' && badge('Off', 'bad'),
-        text: `Created ${date(text(key, 'CreateDate'))}${expiry ? `, expires ${date(expiry)}` : ''}`,
+        badge: keyBadge(key),
+        text: describeKey(key),
         actions: [
           [
             'Delete',

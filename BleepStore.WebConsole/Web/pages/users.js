@@ -49,7 +49,7 @@ async function view(context) {
         (await declaredIdentity(context, kinds[place]?.one ?? 'policy', title));
     return [heading({ crumbs: [[labels[place], to(place)], [title]] }), mark, found];
   }
-  const { add, element } =
+  const { add, toolbar, element } =
     place === 'accounts'
       ? accounts(context)
       : place === 'directory'
@@ -68,6 +68,7 @@ async function view(context) {
       'IAM sections',
       links.map(p => [labels[p], to(p), p === place]),
     ),
+    toolbar,
     element,
   ];
 }

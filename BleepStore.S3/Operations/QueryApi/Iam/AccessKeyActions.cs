@@ -47,13 +47,15 @@ internal sealed class AccessKeyActions(
             },
         ];
 
-    /// <summary>Writes a key's metadata. AWS has no <c>Expiration</c> element, and its SDKs ignore it.</summary>
+    /// <summary>Writes a key's metadata. AWS has no <c>Label</c>, <c>RoleName</c> or <c>Expiration</c> element, and its SDKs ignore them.</summary>
     public static void WriteKey(S3XmlWriter xml, string user, CredentialRecord key)
     {
         xml.Element(Name, user);
         xml.Element(KeyId, key.AccessKey);
         xml.Element("Status", key.Active ? "Active" : "Inactive");
         xml.Time("CreateDate", key.CreatedAt);
+        xml.Optional("Label", key.Name);
+        xml.Optional("RoleName", key.RoleSession is { } session ? SessionTokens.ParseDescription(session).Principal : null);
         if (key.ExpiresAt is { } expiry)
         {
             xml.Time("Expiration", expiry);

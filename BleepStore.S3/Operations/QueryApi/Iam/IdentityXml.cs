@@ -16,6 +16,7 @@ internal static class IdentityXml
         document.Element("UserId", user.Id);
         document.Element("Arn", IdentityArn.Of(user));
         document.Time("CreateDate", user.CreatedAt);
+        State(document, user);
     }
 
     public static void UserWithTags(S3XmlWriter document, IdentityRecord user)
@@ -31,6 +32,7 @@ internal static class IdentityXml
         document.Element("GroupId", group.Id);
         document.Element("Arn", IdentityArn.Of(group));
         document.Time("CreateDate", group.CreatedAt);
+        State(document, group);
     }
 
     /// <summary>Writes a role without its description or maximum session duration.</summary>
@@ -86,6 +88,15 @@ internal static class IdentityXml
         {
             Tags(document, identity.Tags);
         }
+    }
+
+    // AWS has none of these elements, and its SDKs ignore them. The console shows them.
+    private static void State(S3XmlWriter document, IdentityRecord identity)
+    {
+        document.Optional("Status", identity.IsDisabled ? "Disabled" : null);
+        document.Optional("DirectoryName", identity.Directory?.Dn);
+        document.Optional("DirectorySuspension", identity.Directory?.Suspension);
+        document.Optional("Description", identity.Description);
     }
 
     private static void Tags(S3XmlWriter document, ImmutableArray<KeyValuePair<string, string>> tags) =>
