@@ -63,12 +63,7 @@ internal sealed class AdminCommands(CommandBuilder cli)
             StatusRequest("enable", "Enable a user.", IdentityDefinitions.Users, name, isActive: true),
             new Command("key", "Manage a user's access keys.")
             {
-                Request(
-                    "create",
-                    "Create an access key. The secret is shown only once.",
-                    parsed => IdentityRoutes.CreateUserKey.Call(parsed.GetValue(name)),
-                    name
-                ),
+                CreateKey(name),
                 Request(
                     "list",
                     "List a user's access keys.",
@@ -99,6 +94,30 @@ internal sealed class AdminCommands(CommandBuilder cli)
 
         Func<ParseResult, RouteCall> Membership(AdminRoute<NoContent> route) =>
             parsed => route.Call(parsed.GetValue(name)).With("name", parsed.GetValue(group));
+    }
+
+    private Command CreateKey(Argument<string> user)
+    {
+        var label = new Option<string?>("--label") { Description = "What the key is for", HelpName = "TEXT" };
+        var expires = new Option<string?>("--expires") { Description = "End the key after this time, such as 90d", HelpName = "DURATION" };
+        return cli.CreateAdmin("create", "Create an access key. The secret is shown only once.", [user, label, expires, _account], CreateAsync);
+
+        async Task<int> CreateAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
+        {
+            var call = IdentityRoutes
+                .CreateUserKey.Call(parsed.GetValue(user))
+                .With("label", parsed.GetValue(label))
+                .With("expires", parsed.GetValue(expires))
+                .With("account", parsed.GetValue(_account));
+            var (key, json) = await client.CallAsync(call, cancellationToken);
+            if (parsed.GetValue(expires) is not null && key.ExpiresAt is null)
+            {
+                await client.SendAsync(CredentialRoutes.DeleteCredential.Call(key.AccessKey), cancellationToken);
+                throw new CommandException(ExitCodes.Failure, "The server ignored --expires, so the key was deleted again. Upgrade the server first.");
+            }
+
+            return await cli.PrintAsync(json);
+        }
     }
 
     private Command Group()

@@ -20,6 +20,7 @@ internal static class QueryRegistration
         services.AddSingleton<DirectoryIdentities>();
         services.AddSingleton<DirectoryMappings>();
         services.AddSingleton<SelfServiceKeys>();
+        services.AddSingleton<KeyUsage>();
         services.AddSingleton<OwnKeyActions>();
         services.AddSingleton<IdentityEditor>();
         services.AddSingleton<QueryAuthorizer>();

@@ -20,6 +20,7 @@ internal static class AdminRegistration
         services.AddSingleton<LocalAccess>();
         services.AddSingleton<AdminPipeline>();
         services.AddSingleton<CredentialStore>();
+        services.AddHostedService<KeyUsageRecorder>();
         services.AddSingleton<IAdminRoutes, RestoreRoutes>();
         services.AddSingleton<IAdminRoutes, RewindRoutes>();
         services.AddSingleton<IAdminRoutes, TierRecallRoutes>();

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using BleepStore.Configuration.Values;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
@@ -21,6 +22,7 @@ internal sealed class IdentityRoutes(
     IdentityEditor identities,
     AdminAccounts accounts,
     ServerDeclarations declarations,
+    KeyUsage usage,
     TimeProvider time
 ) : IAdminRoutes
 {
@@ -57,7 +59,7 @@ internal sealed class IdentityRoutes(
         "Create an access key. Only this response has its secret."
     )
     {
-        Query = [Account],
+        Query = [Account, Text("label", "What the key is for."), Text("expires", "How long the key works, such as 90d.")],
         Statuses = [StatusCodes.Status201Created],
     };
 
@@ -121,6 +123,36 @@ internal sealed class IdentityRoutes(
         return AdminIdentity.View(identity) with { DeclaredIn = source };
     }
 
+    private async ValueTask<IdentityView> ViewWithUseAsync(IdentityRecord identity, CancellationToken cancellationToken)
+    {
+        var keys = await identities.EnumerateKeysAsync(identity, cancellationToken).Select(ViewKeyAsync).ToListAsync(cancellationToken);
+        var lastUsed = keys.Max(key => key.LastUsed);
+        return await ViewAsync(identity, cancellationToken) with
+        {
+            LastUsed = lastUsed,
+            UnusedSince = lastUsed is null ? keys.Min(key => key.UnusedSince) : null,
+        };
+    }
+
+    private async ValueTask<KeyView> ViewKeyAsync(CredentialRecord key, CancellationToken cancellationToken)
+    {
+        var (lastUsed, unusedSince) = await usage.FindAsync(key, cancellationToken);
+        return new KeyView(key.AccessKey, key.Active, key.CreatedAt, key.ExpiresAt, key.Name, lastUsed, unusedSince, declarations.FindSource(key));
+    }
+
+    private static string? FindLabel(AdminRequest request) =>
+        request.Query("label") is { } label && !AccessKeys.IsLabel(label)
+            ? throw new AdminException(AdminResponse.BadRequest("label must have 1 to 128 visible characters."))
+            : request.Query("label");
+
+    private static TimeSpan? FindLifetime(AdminRequest request) =>
+        request.Query("expires") switch
+        {
+            null => null,
+            var text when Durations.TryParse(text, out var lifetime) && lifetime > TimeSpan.Zero && lifetime.TotalDays <= 36_500 => lifetime,
+            _ => throw new AdminException(AdminResponse.BadRequest("expires must be a duration such as 12h or 90d.")),
+        };
+
     private async ValueTask<AdminResponse> ListAsync(
         AdminRequest request,
         IdentityKind kind,
@@ -132,7 +164,7 @@ internal sealed class IdentityRoutes(
         var page = await metadata
             .EnumerateIdentitiesAsync(account, kind, request.Query("after"), cancellationToken)
             .Take(limit + 1)
-            .Select(ViewAsync)
+            .Select(ViewWithUseAsync)
             .ToArrayAsync(cancellationToken);
         var items = page.Take(limit).ToArray();
         var next = page.Length > limit ? page[limit - 1].Name : null;
@@ -244,13 +276,7 @@ internal sealed class IdentityRoutes(
             new KeyList(
                 await identities
                     .EnumerateKeysAsync(user, cancellationToken)
-                    .Select(key => new KeyView(
-                        key.AccessKey,
-                        key.Active,
-                        key.CreatedAt,
-                        key.ExpiresAt,
-                        declarations.FindSource(key)
-                    ))
+                    .Select(ViewKeyAsync)
                     .ToArrayAsync(cancellationToken)
             )
         );
@@ -268,6 +294,7 @@ internal sealed class IdentityRoutes(
         }
 
         var (credential, secret) = credentials.Generate(user, user.Name);
+        credential = credential with { Name = FindLabel(request), ExpiresAt = credential.CreatedAt + FindLifetime(request) };
         var status = await metadata.ExecuteAsync(
             new CreateAccessKey
             {
@@ -286,7 +313,7 @@ internal sealed class IdentityRoutes(
         }
 
         return status == IdentityStatus.Done
-            ? AdminResponse.Created(new NewKey(user.Name, credential.AccessKey, secret, credential.CreatedAt))
+            ? AdminResponse.Created(new NewKey(user.Name, credential.AccessKey, secret, credential.CreatedAt, credential.ExpiresAt))
             : AdminIdentity.ToError(status, IdentityKind.User, user.Name);
     }
 
@@ -337,10 +364,14 @@ internal sealed class IdentityRoutes(
         bool Active,
         DateTimeOffset CreatedAt,
         DateTimeOffset? ExpiresAt,
+        string? Label,
+        DateTimeOffset? LastUsed,
+        DateTimeOffset? UnusedSince,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? DeclaredIn = null
     );
 
     internal sealed record KeyList(KeyView[] Keys);
 
-    internal sealed record NewKey(string User, string AccessKey, string SecretKey, DateTimeOffset CreatedAt);
+    internal sealed record NewKey(string User, string AccessKey, string SecretKey, DateTimeOffset CreatedAt,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DateTimeOffset? ExpiresAt = null);
 }

@@ -8,7 +8,7 @@ namespace BleepStore.Cli.Buckets;
 
 /// <summary>An access key that is limited to one bucket, and what a client needs to use it.</summary>
 /// <param name="Name">The bucket's name.</param>
-/// <param name="Access"><c>read</c> or <c>write</c>.</param>
+/// <param name="Access"><c>read</c>, <c>write</c> or <c>owner</c>.</param>
 /// <param name="Prefix">The folder that the key is limited to, or an empty string.</param>
 internal sealed partial record BucketKey(string Name, string Access, string Prefix, DateTimeOffset? ExpiresAt)
 {
@@ -31,6 +31,14 @@ internal sealed partial record BucketKey(string Name, string Access, string Pref
 
     public string SecretKey { get; init; } = "";
 
+    private string Deeds =>
+        Access switch
+        {
+            "read" => "read",
+            "write" => "read, write and delete",
+            _ => "set lifecycle rules, which can delete versions for good, and CORS and tags, and read, write and delete",
+        };
+
     /// <summary>Escapes the characters that a policy would read as wildcards or variables.</summary>
     public static string EscapeWildcards(string text) => PolicySyntax().Replace(text, "$${$0}");
 
@@ -45,7 +53,12 @@ internal sealed partial record BucketKey(string Name, string Access, string Pref
     /// <summary>Returns the policy of the key's user. The console builds the same policy in <c>panels/policies.js</c>.</summary>
     public string CreatePolicy()
     {
-        var statements = BucketKeyPolicy.CreateStatements([Name], writes: Access == "write", EscapeWildcards(Prefix));
+        var statements = BucketKeyPolicy.CreateStatements([Name], writes: Access != "read", EscapeWildcards(Prefix));
+        if (Access == "owner")
+        {
+            statements = statements.Append(BucketKeyPolicy.CreateOwnerStatement(Name));
+        }
+
         if (ExpiresAt is { } end)
         {
             statements = statements.Append(DenyAfter(end));
@@ -91,7 +104,7 @@ internal sealed partial record BucketKey(string Name, string Access, string Pref
 
     private string FormatHeader() =>
         $"""
-            # The user {User} can {(Access == "write" ? "read, write and delete" : "read")} {Name}/{Prefix}{(
+            # The user {User} can {Deeds} {Name}/{Prefix}{(
                 ExpiresAt is { } end ? $" until {Format(end)}" : ""
             )}.
             # The secret is not shown again. To revoke the key, run: bleepstore user delete {User} --force

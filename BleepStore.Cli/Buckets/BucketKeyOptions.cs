@@ -18,8 +18,8 @@ internal sealed class BucketKeyOptions
     private readonly Option<string?> _access = new("--key")
     {
         Description =
-            "Also create a user and an access key that can only read, or also write, this bucket. The bucket may already exist",
-        HelpName = "read|write",
+            "Also create a user and an access key that can only read, or also write or own, this bucket. The bucket may already exist",
+        HelpName = "read|write|owner",
     };
     private readonly Option<string?> _prefix = new("--prefix")
     {
@@ -79,9 +79,14 @@ internal sealed class BucketKeyOptions
 
         string? FindError()
         {
-            if (access is not ("read" or "write"))
+            if (access is not ("read" or "write" or "owner"))
             {
-                return "--key must be read or write.";
+                return "--key must be read, write or owner.";
+            }
+
+            if (access == "owner" && prefix is not null)
+            {
+                return "--key owner cannot be used with --prefix, because lifecycle rules apply to the whole bucket.";
             }
 
             if (prefix is "" or ['/', ..] || LogText.HasControls(prefix))

@@ -19,6 +19,7 @@ internal sealed class StoreCredentialLookup(
     FallbackRootSecret fallback,
     ExternalUserSettings external,
     AccountNames names,
+    KeyUsage usage,
     TimeProvider time
 ) : ICredentialLookup
 {
@@ -93,6 +94,7 @@ internal sealed class StoreCredentialLookup(
             User = record.IsAccountRoot ? null : user?.Name ?? record.PrincipalId,
             Tags = user?.Tags ?? [],
             SourceKey = SourceKey.Create(accessKey, secret, record.CreatedAt),
+            Usage = record.IsStoreRoot ? null : usage,
             HasDefaultSecret = secret == AccessKeys.DefaultSecret || (record.IsStoreRoot && secret == fallback.Value),
         };
         Reserve(record.Policy, user);
@@ -247,6 +249,7 @@ internal sealed class StoreCredentialLookup(
             KeyPolicy = record.Policy,
             IsExpiringKey = true,
             KeyOwner = record.PrincipalId,
+            Usage = usage,
             SourceKey = SourceKey.Create(record.AccessKey, secret, record.CreatedAt),
         };
         Reserve(record.RoleSession + record.Policy, role);
@@ -306,6 +309,7 @@ internal sealed class StoreCredentialLookup(
             ],
             Session = session,
             SourceKey = parent?.SourceKey,
+            Usage = parent?.Usage,
             HasDefaultSecret = parent is { HasDefaultSecret: true },
         };
     }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Authentication.Signatures;
@@ -92,16 +93,22 @@ internal sealed record Credential(
             KeyOwner = KeyOwner,
         };
 
+    /// <summary>Receives the uses of the <see cref="SourceKey"/>, or null if they are not tracked.</summary>
+    public KeyUsage? Usage { get; init; }
+
     /// <summary>A recent valid request on this server, or null. It is forgotten when the key changes or leaves the cache.</summary>
     public KeyUse? LastUse { get; private set; }
 
     /// <summary>Remembers a valid request. Thread-safe. It writes about once per second, so that concurrent requests only read.</summary>
     public void RecordUse(IncomingRequest request, DateTimeOffset now)
     {
-        if (
-            (LastUse is not { } last || now - last.Time >= UseInterval)
-            && request.Host.Length <= MaxRememberedHostLength
-        )
+        if (LastUse is { } last && now - last.Time < UseInterval)
+        {
+            return;
+        }
+
+        Usage?.Record(SourceKey!.AccessKey, now);
+        if (request.Host.Length <= MaxRememberedHostLength)
         {
             LastUse = new KeyUse(now, request.Host, request.RemoteAddress);
         }

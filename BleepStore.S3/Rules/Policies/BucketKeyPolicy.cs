@@ -41,6 +41,17 @@ internal static class BucketKeyPolicy
         ]
     );
 
+    /// <summary>What an owner's key adds to a write key. Through a lifecycle rule, it can delete versions.</summary>
+    private static readonly string[] Owning =
+    [
+        "s3:GetLifecycleConfiguration",
+        "s3:PutLifecycleConfiguration",
+        "s3:GetBucketCORS",
+        "s3:PutBucketCORS",
+        "s3:GetBucketTagging",
+        "s3:PutBucketTagging",
+    ];
+
     /// <summary>The canned ACLs that grant nothing to anyone but the owners of the object and its bucket.</summary>
     public static IReadOnlyList<string> PrivateAcls { get; } =
     ["private", "bucket-owner-read", "bucket-owner-full-control"];
@@ -68,12 +79,16 @@ internal static class BucketKeyPolicy
         }
     }
 
+    /// <summary>Returns the statement that makes a write key the owner of a bucket.</summary>
+    public static JsonObject CreateOwnerStatement(string bucket) => Allow(Owning, [$"arn:aws:s3:::{bucket}"]);
+
     /// <summary>Returns the lists as JSON, from which the console builds its policies.</summary>
     public static string FormatLists() =>
         new JsonObject
         {
             ["read"] = Reading.ToJson(),
             ["write"] = Writing.ToJson(),
+            ["owner"] = ToArray(Owning),
             ["privateAcls"] = ToArray(PrivateAcls),
         }.ToJsonString();
 

@@ -107,7 +107,7 @@ public sealed class IamProvisioningTests(TestServerFixture fixture) : IClassFixt
         var result = (await user.IamAsync("GetAccessKeyLastUsed", ("AccessKeyId", own))).Ok();
 
         result["UserName"].ShouldBe("owner");
-        result["AccessKeyLastUsed"].ShouldBeNull("a key in use must not appear to be unused");
+        result["LastUsedDate"].ShouldNotBeNull("a key in use must not appear to be unused");
         (await user.IamAsync("GetAccessKeyLastUsed", ("AccessKeyId", foreign), ("UserName", "owner"))).ShouldRefuse(
             403,
             "AccessDenied"

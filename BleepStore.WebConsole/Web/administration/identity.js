@@ -2,7 +2,7 @@
 import { ask, confirm } from '../lib/dialogs.js';
 import { h } from '../lib/dom.js';
 import { saveEdit } from '../lib/edits.js';
-import { field, select } from '../lib/forms.js';
+import { field, input, select } from '../lib/forms.js';
 import { date } from '../lib/format.js';
 import { say } from '../lib/notices.js';
 import { href } from '../lib/router.js';
@@ -20,10 +20,40 @@ import { isExpired, isInDirectory, readIdentity, stateBadge, status } from './st
 const done = request => request.then(() => true);
 
 /** Creates an access key and shows its secret. `user` defaults to the signed-in user. */
-export async function newKey(iam, user) {
-  const xml = await iam('CreateAccessKey', user === undefined ? {} : { UserName: user }).catch(e => {
+export const newKey = async (iam, user) => showKey(await createKey(iam, user), user);
+
+const createKey = (iam, user, options) =>
+  iam('CreateAccessKey', { ...(user !== undefined && { UserName: user }), ...options }).catch(e => {
     throw e.code === 'LimitExceeded' ? new Error('The limit of access keys is reached. Delete a key first.') : e;
   });
+
+/** Returns the fields for a key's label and expiry, and `read`, which returns them as IAM parameters. */
+export function keyOptions(daysHint) {
+  const label = input({ maxlength: 128 }),
+    days = input({ type: 'number', min: 1, max: 3650 });
+  return {
+    fields: [field('Label', label, 'Optional. What the key is for.'), field('Days until it expires', days, daysHint)],
+    read: () => ({
+      ...(label.value.trim() && { Label: label.value.trim() }),
+      ...(days.value && { DurationSeconds: days.value * 86400 }),
+    }),
+  };
+}
+
+async function askNewKey(iam, user) {
+  const { fields, read } = keyOptions('Leave this empty for a key that does not expire.'),
+    xml = await ask({ title: 'New access key', action: 'Create key', send: () => createKey(iam, user, read()) }, ...fields);
+  return xml && showKey(xml, user);
+}
+
+/** Resolves to a sentence about a key's last use, or to undefined if that is unknown or the user may not see it. */
+export async function lastUseOf(iam, key) {
+  const xml = await iam('GetAccessKeyLastUsed', { AccessKeyId: text(key, 'AccessKeyId') }).catch(() => undefined),
+    [last, since] = ['LastUsedDate', 'UnusedSince'].map(name => xml && text(xml, name));
+  return last ? `Last used ${date(last)}` : since && `Not used since ${date(since)}`;
+}
+
+function showKey(xml, user) {
   return showSecret(
     user === undefined ? 'Your new access key' : `New access key for ${user}`,
     text(xml, 'AccessKeyId'),
@@ -47,14 +77,15 @@ export function describeKey(key) {
 export const keys = ({ iam, session, signal }, user, may) =>
   line('Access keys', signal, async changed => {
     const who = user === undefined ? {} : { UserName: user },
-      found = await listed(iam, 'ListAccessKeys', 'AccessKeyMetadata', who);
+      found = await listed(iam, 'ListAccessKeys', 'AccessKeyMetadata', who),
+      uses = await Promise.all(found.map(key => lastUseOf(iam, key)));
     return {
       text: found.length ? 'Access keys are used to sign in and to sign API requests.' : 'No access keys.',
-      actions: [may && ['New key', () => newKey(iam, user), { icon: 'plus' }]],
+      actions: [may && ['New key', () => askNewKey(iam, user), { icon: 'plus' }]],
       more:
         found.length > 0 &&
         entries(
-          found.map(key => {
+          found.map((key, i) => {
             const id = text(key, 'AccessKeyId'),
               isOn = text(key, 'Status') === 'Active',
               isOwn = id === session.accessKey,
@@ -62,7 +93,7 @@ export const keys = ({ iam, session, signal }, user, may) =>
             return {
               title: h('code', {}, id),
               badge: keyBadge(key) || (isOwn && badge('Current session')),
-              text: describeKey(key),
+              text: [...describeKey(key), uses[i]],
               actions:
                 may && !isOwn
                   ? [

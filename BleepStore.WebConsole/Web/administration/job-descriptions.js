@@ -13,6 +13,7 @@ export const descriptions = {
   event_dispatch: 'Passes queued events to their targets.',
   event_streaming: 'Sends events to clients that are listening.',
   garbage_collection: 'Frees the space of deleted and overwritten files.',
+  key_use_recording: 'Saves when each access key was last used.',
   lifecycle_processing: 'Deletes the files and versions that lifecycle rules expire.',
   memory_trimming: 'Returns unused memory to the operating system.',
   metadata_commit: 'Saves changes to the metadata database.',

@@ -2,7 +2,7 @@
 import { ask } from '../lib/dialogs.js';
 import { button, h, icon } from '../lib/dom.js';
 import { pairsText, saveEdit } from '../lib/edits.js';
-import { field, input } from '../lib/forms.js';
+import { check, field, input } from '../lib/forms.js';
 import { day } from '../lib/format.js';
 import { Grid } from '../lib/grid.js';
 import { attempt, say } from '../lib/notices.js';
@@ -55,18 +55,29 @@ const about = {
   },
 };
 
+const OWN_KEYS = policyText([
+  {
+    Effect: 'Allow',
+    Action: ['iam:CreateAccessKey', 'iam:ListAccessKeys', 'iam:UpdateAccessKey', 'iam:DeleteAccessKey', 'iam:GetAccessKeyLastUsed'],
+    Resource: 'arn:aws:iam::*:user/${aws:username}',
+  },
+]);
+
 /** Creates a user with permissions and an access key. */
 async function createUser({ iam, s3, session }) {
   const name = input({ ...NAME, autofocus: true }),
+    ownKeys = h('input', {}),
     rights = await granting({ s3, session }, 'No access');
   const made = await ask(
     { title: 'New user', action: 'Create user', send: () => iam('CreateUser', { UserName: name.value }) },
     field('Name', name, 'For example, ann.'),
     rights.element,
+    check('Can manage their own keys', ownKeys, 'For a person. An application does not need this.'),
   );
   if (!made) return;
   try {
     await rights.give(iam, kinds.users, name.value, { isNew: true });
+    if (ownKeys.checked) await iam('PutUserPolicy', { UserName: name.value, PolicyName: 'own-keys', PolicyDocument: OWN_KEYS });
     await newKey(iam, name.value);
   } finally {
     location.hash = to(`users/${name.value}`);

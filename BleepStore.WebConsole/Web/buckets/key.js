@@ -17,6 +17,7 @@ export function keyFields(isOptional) {
     ...(isOptional ? [['', 'No key']] : []),
     ['read', 'Read files'],
     ['write', 'Read, write and delete files'],
+    ['owner', 'Own the bucket: also set lifecycle rules, CORS and tags'],
   ]);
   const folder = input({
     placeholder: 'All files',
@@ -25,6 +26,7 @@ export function keyFields(isOptional) {
   });
   const days = input({ type: 'number', min: 1, max: 36500, step: 1, placeholder: 'Never' });
   const name = input({ ...NAME, required: false, placeholder: 'photo-uploader' });
+  const warning = h('p', { class: 'hint' }, 'Lifecycle rules can delete files and their versions for good.');
   const limits = h(
     'div',
     { class: 'stack' },
@@ -33,6 +35,8 @@ export function keyFields(isOptional) {
   );
   const draw = () => {
     limits.hidden = name.disabled = folder.disabled = days.disabled = !access.value;
+    warning.hidden = access.value !== 'owner';
+    folder.disabled ||= !warning.hidden;
   };
   access.addEventListener('change', draw);
   draw();
@@ -41,13 +45,15 @@ export function keyFields(isOptional) {
       'div',
       { class: 'stack' },
       field('Key for an application', access, 'The key belongs to a new user who can reach only this bucket.'),
+      warning,
       limits,
     ),
     read: () =>
       access.value && {
         name: name.value,
-        writes: access.value === 'write',
-        prefix: folder.value.replace(/(^|\/)\*+$/, '$1').replace(/[^/]$/, '$&/'),
+        writes: access.value !== 'read',
+        owns: access.value === 'owner',
+        prefix: folder.disabled ? '' : folder.value.replace(/(^|\/)\*+$/, '$1').replace(/[^/]$/, '$&/'),
         expires: days.value ? new Date(+clock.now() + days.value * 86_400_000) : undefined,
       },
   };
@@ -67,7 +73,7 @@ export async function requireFreeName({ iam }, name) {
 
 /** Creates the user and its key. Removes the user again if a step fails. */
 export async function createKey({ iam }, bucket, choice) {
-  const access = choice.writes ? 'write' : 'read',
+  const access = (choice.owns && 'owner') || (choice.writes ? 'write' : 'read'),
     suffix = [...crypto.getRandomValues(new Uint8Array(3))].map(n => n.toString(16).padStart(2, '0')).join('');
   const user = { UserName: choice.name || `${bucket.slice(0, 48)}-${access}-${suffix}` },
     policy = { ...user, PolicyName: `bucket-${access}` };

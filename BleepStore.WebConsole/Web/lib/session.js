@@ -135,7 +135,9 @@ export class Session extends EventTarget {
       succeeds(action(longTermKey, 'iam', 'ListUsers', { MaxItems: 1 })),
       arn.endsWith(':root') ? [] : roleFeatures(keys),
     ]);
-    const features = [server && 'server', identities && 'identities', ...role].filter(Boolean);
+    // Those who manage users find their own keys on that page.
+    const ownKeys = !identities && (await succeeds(action(longTermKey, 'iam', 'ListAccessKeys', { MaxItems: 1 })));
+    const features = [server && 'server', identities && 'identities', ownKeys && 'keys', ...role].filter(Boolean);
     return new Session(
       settings,
       { ...keys, accessKey: id, arn, account: text(identity, 'Account'), features },

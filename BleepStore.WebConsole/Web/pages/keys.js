@@ -1,6 +1,7 @@
-// The expiring access keys that directory and OpenID Connect users create for themselves.
+// The access keys that users create for themselves. Those of directory and OpenID Connect users always expire.
 import { listed } from '../administration/iam.js';
-import { describeKey, keyBadge } from '../administration/identity.js';
+import { describeKey, keyBadge, keyOptions, keys as userKeys, lastUseOf } from '../administration/identity.js';
+import { withKey } from '../administration/key.js';
 import { ask, confirm } from '../lib/dialogs.js';
 import { h } from '../lib/dom.js';
 import { date } from '../lib/format.js';
@@ -18,24 +19,28 @@ export const page = {
   menu: { order: 45, icon: 'key', label: 'Access keys' },
   needs: 'keys',
 
-  render: context => [heading({ crumbs: [['Access keys']] }), panels(group('Credentials', ownKeys(context)))],
+  render: context =>
+    withKey(context, () => [
+      heading({ crumbs: [['Access keys']] }),
+      panels(group('Credentials', context.session.isFederated ? ownKeys(context) : userKeys(context, undefined, true))),
+    ]),
 };
 
 /** The server requires a recent sign-in, so a directory user enters the password again. */
 async function create({ session, settings }) {
-  const days = input({ type: 'number', min: 1, max: 3650 }),
+  const options = keyOptions('Leave this empty for the longest time that is allowed.'),
     password =
       session.login && input({ type: 'password', autocomplete: 'current-password', required: true, autofocus: true });
   const send = async () => {
     const keys = password ? await directoryKeys(settings, session.login, password.value) : await session.keys();
-    return action(keys, 'iam', 'CreateAccessKey', days.value ? { DurationSeconds: days.value * 86400 } : {}).catch(
+    return action(keys, 'iam', 'CreateAccessKey', options.read()).catch(
       explained,
     );
   };
   const xml = await ask(
     { title: 'New access key', action: 'Create key', send },
     password && field('Password', password),
-    field('Days until it expires', days, 'Leave this empty for the longest time that is allowed.'),
+    ...options.fields,
   );
   const expiry = xml && text(xml, 'Expiration');
   return (
@@ -52,13 +57,14 @@ async function create({ session, settings }) {
 const ownKeys = context =>
   line('Your keys', context.signal, async changed => {
     const found = await listed(context.iam, 'ListAccessKeys', 'AccessKeyMetadata');
-    const describe = key => {
+    const uses = await Promise.all(found.map(key => lastUseOf(context.iam, key)));
+    const describe = (key, i) => {
       const id = text(key, 'AccessKeyId'),
         send = () => context.iam('DeleteAccessKey', { AccessKeyId: id }).then(() => true, explained);
       return {
         title: h('code', {}, id),
         badge: keyBadge(key),
-        text: describeKey(key),
+        text: [...describeKey(key), uses[i]],
         actions: [
           [
             'Delete',

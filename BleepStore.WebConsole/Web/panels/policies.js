@@ -102,7 +102,7 @@ export const policyText = statements => JSON.stringify({ Version: '2012-10-17', 
 export const literal = text => text.replace(/[*?$]/g, '$${$&}');
 
 /** Returns the statements for one bucket or folder. "bleepstore bucket create --key" builds the same policy. */
-export function bucketStatements(bucket, { writes, prefix = '', expires }) {
+export function bucketStatements(bucket, { writes, owns, prefix = '', expires }) {
   const whole = `arn:aws:s3:::${bucket}`,
     folder = literal(prefix),
     files = `${whole}/${folder}*`,
@@ -122,6 +122,7 @@ export function bucketStatements(bucket, { writes, prefix = '', expires }) {
       Resource: files,
       Condition: { StringEquals: { 's3:x-amz-acl': keyActions.privateAcls } },
     },
+    owns && { Effect: 'Allow', Action: keyActions.owner, Resource: whole },
     expires && {
       Effect: 'Deny',
       Action: '*',

@@ -3,6 +3,7 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Operations.QueryApi.Sts;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.S3.Wire.Xml;
 
@@ -16,6 +17,7 @@ internal sealed class AccessKeyActions(
     CredentialStore credentials,
     QueryAuthorizer authorizer,
     RootAccount root,
+    KeyUsage usage,
     OwnKeyActions own
 ) : IQueryActions
 {
@@ -41,7 +43,7 @@ internal sealed class AccessKeyActions(
                 HasResult = false,
                 SelfService = (request, token) => own.DeleteAsync(request, token),
             },
-            Define("GetAccessKeyLastUsed", GetOwnerAsync) with
+            Define("GetAccessKeyLastUsed", GetLastUseAsync) with
             {
                 Parameter = KeyId,
             },
@@ -80,14 +82,13 @@ internal sealed class AccessKeyActions(
             );
         }
 
-        if (request.Has("DurationSeconds"))
-        {
-            return QueryErrors.ValidationError.WithMessage(
-                "Only self-service keys expire. Omit DurationSeconds, or ask the operator to allow such keys."
-            );
-        }
-
+        var seconds = request.FindNumber("DurationSeconds", StsLimits.MinSeconds, int.MaxValue);
         var (credential, secret) = credentials.Generate(owner, request.Caller.DisplayName);
+        credential = credential with
+        {
+            Name = FindLabel(request),
+            ExpiresAt = seconds is null ? null : credential.CreatedAt.AddSeconds(seconds.Value),
+        };
         var status = await metadata.ExecuteAsync(
             new CreateAccessKey
             {
@@ -110,11 +111,8 @@ internal sealed class AccessKeyActions(
         return QueryResponse.FromXml(xml =>
         {
             xml.Start("AccessKey");
-            xml.Element("UserName", GetDisplayName(request, owner));
-            xml.Element(KeyId, credential.AccessKey);
-            xml.Element("Status", "Active");
+            WriteKey(xml, GetDisplayName(request, owner), credential);
             xml.Element("SecretAccessKey", secret);
-            xml.Time("CreateDate", credential.CreatedAt);
             xml.End();
         });
     }
@@ -205,19 +203,48 @@ internal sealed class AccessKeyActions(
             : QueryResponse.Success;
     }
 
-    // Handles GetAccessKeyLastUsed. This server does not track when a key was last used, so the response contains only the user name. It
-    // omits the AccessKeyLastUsed element, because an element without a date means "never used", and cleanup scripts delete unused keys.
-    private async ValueTask<QueryResponse> GetOwnerAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> GetLastUseAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var accessKey = GetKeyId(request);
-        return
-            await metadata.FindCredentialAsync(accessKey, cancellationToken) is { } credential
-            && credential.AccountId == request.AccountId
-            ? QueryResponse.FromXml(xml =>
-                xml.Element(Name, credential.IsAccountRoot ? credential.DisplayName : credential.PrincipalId)
-            )
-            : NoSuchKey(accessKey);
+        if (await metadata.FindCredentialAsync(accessKey, cancellationToken) is not { } key || key.AccountId != request.AccountId)
+        {
+            return NoSuchKey(accessKey);
+        }
+
+        var activity = await usage.FindAsync(key, cancellationToken);
+        return QueryResponse.FromXml(xml =>
+        {
+            xml.Element(Name, key.IsAccountRoot ? key.DisplayName : key.PrincipalId);
+            if (activity.UnusedSince is { } since)
+            {
+                xml.Time("UnusedSince", since);
+            }
+
+            // Without a date, this element means "never used", and cleanup scripts delete such keys. Omit it unless that is known.
+            if (activity.LastUsed is not null || activity.UnusedSince == key.CreatedAt)
+            {
+                WriteLastUse(xml, activity.LastUsed);
+            }
+        });
     }
+
+    private static void WriteLastUse(S3XmlWriter xml, DateTimeOffset? lastUsed)
+    {
+        xml.Start("AccessKeyLastUsed");
+        if (lastUsed is { } date)
+        {
+            xml.Time("LastUsedDate", date);
+        }
+
+        xml.Element("ServiceName", "N/A");
+        xml.Element("Region", "N/A");
+        xml.End();
+    }
+
+    public static string? FindLabel(QueryRequest request) =>
+        request.Find("Label") is { } label && !AccessKeys.IsLabel(label)
+            ? throw QueryRequest.Invalid("Label", "...", "Member must have 1 to 128 visible characters")
+            : request.Find("Label");
 
     public static string GetKeyId(QueryRequest request)
     {

@@ -25,7 +25,8 @@ internal sealed class OwnKeyActions(SelfServiceKeys rules, CredentialStore crede
         }
 
         var (key, secret) = credentials.Generate(owner, owner.Name);
-        var status = await rules.CreateAsync(request.Caller, owner, key with { ExpiresAt = expiry }, cancellationToken);
+        key = key with { ExpiresAt = expiry, Name = AccessKeyActions.FindLabel(request) };
+        var status = await rules.CreateAsync(request.Caller, owner, key, cancellationToken);
         if (status != IdentityStatus.Done)
         {
             return status == IdentityStatus.LimitExceeded
@@ -39,7 +40,7 @@ internal sealed class OwnKeyActions(SelfServiceKeys rules, CredentialStore crede
         return QueryResponse.FromXml(xml =>
         {
             xml.Start("AccessKey");
-            AccessKeyActions.WriteKey(xml, owner.Name, key with { ExpiresAt = expiry });
+            AccessKeyActions.WriteKey(xml, owner.Name, key);
             xml.Element("SecretAccessKey", secret);
             xml.End();
         });
