@@ -75,6 +75,7 @@ internal static class ObservabilityServiceCollectionExtensions
             services.AddSingleton(provider =>
                 ActivatorUtilities.CreateInstance<UsageGauges>(provider, settings.UsageSeries)
             );
+            services.AddSingleton<IRequestObserver, BucketTraffic>();
         }
 
         if (settings is { Metrics: true, HealthCheck: true })

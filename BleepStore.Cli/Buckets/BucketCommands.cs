@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Globalization;
 using System.Net;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -11,6 +12,7 @@ using BleepStore.Cli.Connection;
 using BleepStore.Cli.Printing;
 using BleepStore.Common;
 using BleepStore.Configuration;
+using BleepStore.Configuration.Values;
 using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Wire.Protocol;
 
@@ -23,13 +25,14 @@ internal sealed class BucketCommands(CommandBuilder cli)
 
     private readonly Option<string?> _url = ServerConnection.CreateUrlOption();
     private readonly BucketKeyOptions _key = new();
+    private readonly Option<bool> _versioning = new("--versioning") { Description = "Turn on versioning, which keeps overwritten and deleted objects" };
 
     public Command Create()
     {
         var name = new Argument<string>("BUCKET") { Description = "Bucket name" };
         return new Command("bucket", "Manage buckets on a running server.")
         {
-            Request("list", "List the root account's buckets.", [], async (connection, _, token) =>
+            Request("list", "List the root account's buckets.", [], async (connection, parsed, token) =>
             {
                 var buckets = new List<BucketView>();
                 await foreach (
@@ -41,12 +44,14 @@ internal sealed class BucketCommands(CommandBuilder cli)
                     buckets.Add(new BucketView(bucket.BucketName, bucket.CreationDate));
                 }
 
-                return new BucketPage(buckets);
+                return cli.PrintsToTerminal && CommandConventions.FindFormat(parsed) is null
+                    ? await PrintTableAsync(connection, buckets, token)
+                    : new BucketPage(buckets);
             }),
             Request(
                 "create",
                 "Create a bucket, and optionally an access key that is limited to it.",
-                [name, .. _key.All],
+                [name, _versioning, .. _key.All],
                 (connection, parsed, token) => CreateAsync(connection, CheckName(parsed.GetValue(name)!), parsed, token)
             ),
             cli.CreateAdmin("show", "Show a bucket's settings and usage.", [name], async (parsed, client, token) =>
@@ -89,6 +94,7 @@ internal sealed class BucketCommands(CommandBuilder cli)
         if (_key.Read(parsed, bucket) is not { } key)
         {
             await connection.Client.PutBucketAsync(bucket, cancellationToken);
+            await SetVersioningAsync();
             return new BucketView(bucket, Created: null);
         }
 
@@ -102,7 +108,11 @@ internal sealed class BucketCommands(CommandBuilder cli)
         key = await BucketKeyOptions.CreateAsync(
             admin,
             key,
-            () => CreateIfMissingAsync(connection, bucket, cancellationToken),
+            async () =>
+            {
+                await CreateIfMissingAsync(connection, bucket, cancellationToken);
+                await SetVersioningAsync();
+            },
             cancellationToken
         );
         if (CommandConventions.FindFormat(parsed) is not null)
@@ -117,6 +127,42 @@ internal sealed class BucketCommands(CommandBuilder cli)
         }
 
         return null;
+
+        Task SetVersioningAsync() => parsed.GetValue(_versioning) ? EnableVersioningAsync(connection, bucket, cancellationToken) : Task.CompletedTask;
+    }
+
+    private static async Task EnableVersioningAsync(Connection connection, string bucket, CancellationToken cancellationToken) =>
+        await connection.Client.PutBucketVersioningAsync(
+            new() { BucketName = bucket, VersioningConfig = new() { Status = VersionStatus.Enabled } },
+            cancellationToken
+        );
+
+    /// <summary>Prints the buckets with their sizes. Returns the plain list instead if the admin API is unavailable.</summary>
+    private async Task<BucketPage?> PrintTableAsync(Connection connection, List<BucketView> buckets, CancellationToken cancellationToken)
+    {
+        QuotaRoutes.QuotaPage quotas;
+        try
+        {
+            using var admin = await connection.Target.ConnectAsync(cli.Errors, cancellationToken);
+            quotas = ClientJson.Parse<QuotaRoutes.QuotaPage>(await admin.ListAsync(QuotaRoutes.ListQuotas.Call(), cancellationToken));
+        }
+        catch (Exception e) when (e is CommandException or ConfigurationException)
+        {
+            return new BucketPage(buckets);
+        }
+
+        var rows = buckets.Join(quotas.Buckets, bucket => bucket.Name, quota => quota.Bucket, (_, quota) => ToRow(quota));
+        await cli.PrintAsync(string.Join('\n', TextTable.Align([["NAME", "OBJECTS", "SIZE", "OBJECT QUOTA", "SIZE QUOTA"], .. rows])));
+        return null;
+
+        static string[] ToRow(QuotaRoutes.QuotaView quota) =>
+            [
+                quota.Bucket,
+                quota.Usage.Objects.ToString(CultureInfo.InvariantCulture),
+                ByteSizes.Describe(quota.Usage.Bytes),
+                quota.MaxObjects?.ToString(CultureInfo.InvariantCulture) ?? "-",
+                quota.MaxBytes is { } limit ? ByteSizes.Describe(limit) : "-",
+            ];
     }
 
     // CreateBucket would reset the ACL of an existing bucket.

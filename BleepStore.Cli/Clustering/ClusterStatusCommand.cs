@@ -1,8 +1,11 @@
 using System.CommandLine;
+using System.Globalization;
 using System.Text.Json.Nodes;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
 using BleepStore.Cli.Disks;
+using BleepStore.Cli.Printing;
+using BleepStore.Cluster;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Values;
@@ -12,7 +15,7 @@ using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Cli.Clustering;
 
-/// <summary>The <c>cluster status</c> command. It prints JSON to standard output, and problems and warnings to standard error.</summary>
+/// <summary>The <c>cluster status</c> command. It prints a table to a terminal and JSON to a pipe, and problems and warnings to standard error.</summary>
 internal sealed class ClusterStatusCommand(CommandBuilder cli)
 {
     private const int MaxMessageLength = 1000;
@@ -61,6 +64,20 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
             ),
         };
 
+    internal static string FormatTable(ClusterStatus status, string[] shownElsewhere)
+    {
+        var rows = TextTable.Align([["NODE", "ADDRESS", "STATE", "ZONE", "LAG", "FREE", "SAFE TO STOP"], .. status.Nodes.Select(ToRow)]);
+        var problems = status.Problems.Except(shownElsewhere).Select(problem => $"degraded: {LogText.Escape(problem, MaxMessageLength)}");
+        return string.Join('\n', rows.Append($"\nQuorum: {(status.HasQuorum ? "yes" : "no")}").Concat(problems));
+    }
+
+    private static string[] ToRow(ClusterNodeStatus node)
+    {
+        var free = node.Health?.FreeBytes is { } bytes ? ByteSizes.Describe(bytes) : "-";
+        var lag = node.Health?.MetadataLag?.ToString(CultureInfo.InvariantCulture) ?? "-";
+        return [node.Id, node.Addr, node.State, node.Zone ?? "-", lag, free, node.SafeToStop ? "yes" : "no"];
+    }
+
     private static string[] ReadMessages(string response, string name) =>
         JsonNode.Parse(response)?[name]?.AsArray().Select(message => (string)message!).ToArray()
         ?? throw new CommandException(
@@ -108,7 +125,8 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
             parsed.GetValue(_wait) ? (await WaitAsync(client, timeout, cancellationToken), Array.Empty<string>())
             : parsed.GetValue(_check) ? await CheckAsync(client, cancellationToken)
             : (await QueryAsync(client, cancellationToken), Array.Empty<string>());
-        await cli.PrintAsync(response);
+        var isTable = cli.PrintsToTerminal && CommandConventions.FindFormat(parsed) is null;
+        await cli.PrintAsync(isTable ? FormatTable(ClientJson.Parse<ClusterStatus>(response), shownElsewhere: problems) : response);
 
         // The warning about etcd can apply to every run on a healthy cluster. Scripts and cron jobs get it only in the JSON.
         var warnings = ReadMessages(response, "warnings")

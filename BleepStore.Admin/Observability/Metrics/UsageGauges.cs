@@ -86,6 +86,9 @@ internal sealed partial class UsageGauges
     /// <summary>Refreshes values that are more than one second old, waiting at most two seconds.</summary>
     public Task RefreshAsync(CancellationToken cancellationToken) => _cache.RefreshAsync(cancellationToken);
 
+    /// <summary>Returns the latest report, or null if the usage is unknown.</summary>
+    public UsageReport? FindReport() => _cache.Find();
+
     private async Task<UsageReport> CreateReportAsync(int limit, CancellationToken cancellationToken)
     {
         var buckets = await ReadAsync(cancellationToken);
