@@ -47,7 +47,7 @@ internal sealed class ConsolePages(ConsoleSettings console, ConsoleAddresses add
 
         if (
             !path.StartsWith(Path, StringComparison.Ordinal)
-            || path is ConsoleApi.PermissionsPath or ConsoleApi.BucketsPath
+            || path is ConsoleApi.PermissionsPath or ConsoleApi.BucketsPath or ConsoleApi.IdentityPath
         )
         {
             return false;

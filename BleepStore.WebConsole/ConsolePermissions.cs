@@ -17,6 +17,7 @@ using BleepStore.S3.Rules.Policies;
 using BleepStore.S3.Rules.Policies.Minio;
 using BleepStore.S3.Rules.Tiering;
 using BleepStore.S3.Wire.Protocol;
+using BleepStore.WebConsole.Identities;
 
 namespace BleepStore.WebConsole;
 
@@ -30,6 +31,8 @@ internal sealed class ConsolePermissions(
     AccessRules rules,
     S3Denials denials,
     ServerRoles roles,
+    QueryAuthorizer iam,
+    ScopedSamples samples,
     ListableFolders folders,
     IMetadataStore metadata,
     ListingLimiter listings,
@@ -105,6 +108,7 @@ internal sealed class ConsolePermissions(
         }
 
         var prefix = request.Query["prefix"];
+        await AddScopedAsync(allowed, request, bucket, prefix, cancellationToken);
         var listable =
             record is null || prefix is null
                 ? null
@@ -128,8 +132,7 @@ internal sealed class ConsolePermissions(
         WriteArray(json, "operations", allowed);
         if (bucket is null)
         {
-            var role = await roles.FindAsync((Caller.Account)request.Caller, request.Incoming, action: null, cancellationToken);
-            json.WriteString("server_role", role.ToString());
+            await WriteAdministrationAsync(json, request, cancellationToken);
         }
 
         if (allowed.Contains(nameof(PutBucketLifecycleConfiguration)))
@@ -173,6 +176,35 @@ internal sealed class ConsolePermissions(
 
         json.WriteEndObject();
         await json.FlushAsync(cancellationToken);
+    }
+
+    private async Task WriteAdministrationAsync(Utf8JsonWriter json, VerifiedRequest request, CancellationToken cancellationToken)
+    {
+        var query = new QueryRequest(S3Query.Empty, request.Caller, request.Incoming);
+        var role = await roles.FindAsync(query.Caller, request.Incoming, action: null, cancellationToken);
+        json.WriteString("server_role", role.ToString());
+        json.WriteBoolean("lists_users", await iam.IsAllowedAsync(query, "iam:ListUsers", "*", cancellationToken));
+    }
+
+    // Adds CreateBucket or PutObject if the caller may use it for some names.
+    private async Task AddScopedAsync(HashSet<string> allowed, VerifiedRequest request, string? bucket, string? prefix, CancellationToken cancellationToken)
+    {
+        var definition = CreateBucket.Definition;
+        var folder = "";
+        if (bucket is not null)
+        {
+            definition = PutObject.Definition;
+            folder = $"{bucket}/{prefix}";
+        }
+
+        foreach (var name in await samples.ListAsync((Caller.Account)request.Caller, folder, cancellationToken))
+        {
+            var sample = VerifiedRequest.Verifier.ForObject(request, bucket ?? name, bucket is null ? null : prefix + name);
+            if (!allowed.Contains(definition.Name) && await IsAllowedAsync(sample, definition, cancellationToken))
+            {
+                allowed.Add(definition.Name);
+            }
+        }
     }
 
     // The console is another route to what mc quota info shows.

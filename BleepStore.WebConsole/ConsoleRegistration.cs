@@ -19,6 +19,7 @@ internal static class ConsoleRegistration
         services.AddSingleton<BucketSummaries>();
         services.AddSingleton<FileMarks>();
         services.AddSingleton<DeletionPlanner>();
+        services.AddSingleton<ScopedSamples>();
         services.AddSingleton<IdentityPermissions>();
         services.AddSingleton<WebIdentityActions>();
         services.AddSingleton<OidcClient>();

@@ -215,6 +215,51 @@ public sealed class UsersTests(ConsoleFixture bed) : ConsoleTest(bed)
         await Page.GetByText(key).WaitForAsync();
     }
 
+    [Fact]
+    public async Task One_dialog_makes_a_server_administrator_who_manages_their_own_keys()
+    {
+        await SignInAsync("#/users/");
+        await Button("New user").First.ClickAsync();
+        await Dialog.GetByLabel("Name").FillAsync(Name);
+        await Dialog.GetByLabel("Access level").SelectOptionAsync("operate");
+        await Dialog.GetByText("object names of every account").WaitForAsync();
+        await Dialog.GetByLabel("Can manage their own keys").CheckAsync();
+        await Button("Create user").ClickAsync();
+        var (key, secret) = await ReadKeyAsync();
+        await Page.GetByText("Not used since").WaitForAsync();
+
+        await SignOutAsync();
+        await SignInAsync("#/server/checks", key, secret);
+        await Page.GetByRole(AriaRole.Button, new() { Name = "Start" }).First.WaitForAsync();
+        await Page.GetByRole(AriaRole.Link, new() { Name = "Access keys" }).ClickAsync();
+        await Page.GetByText("Last used").WaitForAsync();
+        await Button("New key: Access keys").ClickAsync();
+        await Dialog.GetByLabel("Label").FillAsync("my laptop");
+        await Button("Create key").ClickAsync();
+        await ReadKeyAsync();
+        await Page.GetByText("my laptop").WaitForAsync();
+    }
+
+    [Fact]
+    public async Task A_disabled_user_is_marked_and_can_be_found_and_deleted()
+    {
+        await SignInAsync("#/users/");
+        await Button("New user").First.ClickAsync();
+        await Dialog.GetByLabel("Name").FillAsync(Name);
+        await Button("Create user").ClickAsync();
+        await ReadKeyAsync();
+        await Button("Disable: Status").ClickAsync();
+        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Disable" }).ClickAsync();
+        await Button("Enable: Status").WaitForAsync();
+
+        await Page.EvaluateAsync("location.hash = '#/users/'");
+        await Page.GetByLabel("Find users").FillAsync(Name);
+        await Page.GetByRole(AriaRole.Link, new() { Name = $"{Name} Disabled" }).ClickAsync();
+        await Button("Delete: Delete this user").ClickAsync();
+        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Delete" }).ClickAsync();
+        await Page.GetByText($"{Name} deleted").WaitForAsync();
+    }
+
     private async Task<(string Key, string Secret)> ReadKeyAsync()
     {
         var shown = (

@@ -99,6 +99,19 @@ public sealed class TrueRevocationTests(TeamSite site) : IClassFixture<TeamSite>
         (await ann.Client.S3Async("GET", "/")).Status.ShouldBe(403);
     }
 
+    [Theory]
+    [InlineData("s3:CreateBucket", "team-*", "", "CreateBucket")]
+    [InlineData("s3:PutObject", "BUCKET/*.txt", "?bucket=BUCKET&prefix=", "PutObject")]
+    public async Task The_console_offers_what_is_allowed_for_some_names(string action, string resource, string query, string operation)
+    {
+        var bucket = await site.Iam.CreateBucketAsync();
+        var ann = await site.CreateUserAsync(role: null, $"{{'Effect':'Allow','Action':'{action}','Resource':'~{resource.Replace("BUCKET", bucket)}'}}");
+
+        var (_, text) = await site.AdminAsync(ann, "GET", "/console/rights" + query.Replace("BUCKET", bucket));
+
+        JsonNode.Parse(text)!["operations"]!.AsArray().Select(name => name!.ToString()).ShouldContain(operation);
+    }
+
     private async Task<int> SetActiveAsync(string account, string active) =>
         (await site.AdminAsync(site.RootUser, "PUT", $"/admin/accounts/{account}/status", $$"""{"active":{{active}}}""")).Status;
 

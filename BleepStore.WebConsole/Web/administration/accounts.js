@@ -10,7 +10,7 @@ const done = request => request.then(() => true);
 
 async function listAll({ admin, signal }, name) {
   const found = [];
-  for (let after; ; ) {
+  for (let after; ;) {
     const page = await admin('GET', `/admin/${name}`, { query: { limit: 1000, after }, signal });
     found.push(...page[name]);
     after = page.next_after;
@@ -27,7 +27,8 @@ function describe(context, account, keys, changed) {
   const { admin, session } = context,
     { id, number, display_name: name, active } = account,
     isRoot = number === session.account,
-    setActive = value => done(admin('PUT', `/admin/accounts/${encodeURIComponent(id)}/status`, { body: { active: value } }));
+    setActive = value =>
+      done(admin('PUT', `/admin/accounts/${encodeURIComponent(id)}/status`, { body: { active: value } }));
   const turnOff = () =>
     confirm({
       title: `Turn off ${name}?`,
@@ -58,7 +59,10 @@ function describe(context, account, keys, changed) {
   return {
     title: name,
     badge: isRoot ? badge('This server') : !active && badge('Off', 'bad'),
-    text: [`Account ${number}`, keys.length > 0 ? entries(keys.map(describeKey), changed) : 'It has no key of its own.'],
+    text: [
+      `Account ${number}`,
+      keys.length > 0 ? entries(keys.map(describeKey), changed) : 'It has no key of its own.',
+    ],
     actions: isRoot
       ? []
       : [
@@ -83,7 +87,11 @@ export function accounts(context) {
   const create = attempt(async () => {
     const name = input({ required: true, autofocus: true, maxlength: 128, pattern: '.*\\S.*', title: 'A name' });
     const show = await ask(
-      { title: 'New account', action: 'Create account', send: () => createKey(context, { display_name: name.value.trim() }) },
+      {
+        title: 'New account',
+        action: 'Create account',
+        send: () => createKey(context, { display_name: name.value.trim() }),
+      },
       field('Name', name, 'For example, a team or customer name.'),
     );
     if (!show) return;

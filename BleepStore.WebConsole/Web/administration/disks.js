@@ -15,7 +15,7 @@ const ADVICE = {
   unverified: 'The server is checking which shards exist.',
 };
 
-export const disks = ({ admin, signal }) =>
+export const disks = ({ admin, session, signal }) =>
   live(
     () => admin('GET', '/admin/overview', { signal }),
     (overview, refresh) => {
@@ -23,6 +23,7 @@ export const disks = ({ admin, signal }) =>
       if (!status) return messages('Problems', overview.problems, 'bad');
       const send = (action, body) => admin('POST', DISKS + action, { body });
       const act = (label, subject, change, options) =>
+        session.has('operate') &&
         button(
           label,
           attempt(async () => {

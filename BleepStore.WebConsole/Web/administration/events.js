@@ -5,7 +5,7 @@ import { badge, entries, group, line, nothing, panels } from '../panels/panels.j
 
 const LETTERS = '/admin/events/dead-letters';
 
-export async function events({ admin, signal }) {
+export async function events({ admin, session, signal }) {
   const { targets } = await admin('GET', '/admin/events', { signal });
   if (targets.length === 0)
     return nothing(
@@ -56,22 +56,23 @@ export async function events({ admin, signal }) {
     return {
       text: letters.length ? `${number(letters.length)}${next ? ' and more' : ''}` : 'None',
       actions: [
-        letters.length > 0 && ['Resend', async () => (await again()).taken > 0],
+        letters.length > 0 && session.has('operate') && ['Resend', async () => (await again()).taken > 0],
         next && ['Show more', showMore],
       ],
       others: [
-        letters.length > 0 && [
-          'Drop all',
-          'trash',
-          () =>
-            confirm({
-              title: 'Drop all dead letters?',
-              text: 'These events will never be delivered.',
-              action: 'Drop',
-              send: () => drop(),
-            }),
-          'danger',
-        ],
+        letters.length > 0 &&
+          session.has('server') && [
+            'Drop all',
+            'trash',
+            () =>
+              confirm({
+                title: 'Drop all dead letters?',
+                text: 'These events will never be delivered.',
+                action: 'Drop',
+                send: () => drop(),
+              }),
+            'danger',
+          ],
       ],
       more:
         letters.length > 0 &&
@@ -80,8 +81,8 @@ export async function events({ admin, signal }) {
             title: `${l.type} · ${l.bucket}${l.key && `/${l.key}`}`,
             text: [`${date(l.time)}, for ${l.target.split('/')[0]}: ${l.reason}`],
             actions: [
-              ['Resend', 'history', async () => (await again(l.letter)).taken > 0],
-              ['Drop', 'trash', async () => (await drop(l.letter)).taken > 0],
+              session.has('operate') && ['Resend', 'history', async () => (await again(l.letter)).taken > 0],
+              session.has('server') && ['Drop', 'trash', async () => (await drop(l.letter)).taken > 0],
             ],
           })),
           changed,

@@ -87,7 +87,10 @@ export async function granting({ s3, session }, none) {
       } catch (e) {
         if (e.code !== 'LimitExceeded') throw e;
         // IAM's quota for a user's inline policies holds only two write grants.
-        return iam(`Attach${kind.word}Policy`, { ...who, PolicyArn: await savePolicy(iam, `${name}-${policy}`, document) });
+        return iam(`Attach${kind.word}Policy`, {
+          ...who,
+          PolicyArn: await savePolicy(iam, `${name}-${policy}`, document),
+        });
       }
     },
   };

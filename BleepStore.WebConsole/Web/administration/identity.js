@@ -42,7 +42,10 @@ export function keyOptions(daysHint) {
 
 async function askNewKey(iam, user) {
   const { fields, read } = keyOptions('Leave this empty for a key that does not expire.'),
-    xml = await ask({ title: 'New access key', action: 'Create key', send: () => createKey(iam, user, read()) }, ...fields);
+    xml = await ask(
+      { title: 'New access key', action: 'Create key', send: () => createKey(iam, user, read()) },
+      ...fields,
+    );
   return xml && showKey(xml, user);
 }
 
@@ -155,8 +158,10 @@ const groupsOf = ({ iam, signal }, user, may) =>
             badge: stateBadge(joined[i]),
             text: isInDirectory(joined[i]) && 'The directory controls this membership.',
             title: h('a', { href: href('users/*part', { part: `groups/${name}` }) }, name),
-            actions: may && !isInDirectory(joined[i]) ? [['Leave', 'close', () => done(iam('RemoveUserFromGroup', { UserName: user, GroupName: name }))]]
-              : [],
+            actions:
+              may && !isInDirectory(joined[i])
+                ? [['Leave', 'close', () => done(iam('RemoveUserFromGroup', { UserName: user, GroupName: name }))]]
+                : [],
           })),
           changed,
         ),
@@ -299,13 +304,17 @@ const policies = ({ iam, s3, session, signal }, kind, name, may) =>
               actions: may
                 ? [
                     ['Change', 'edit', () => write(p.textContent, documents[i])],
-                    ['Remove', 'trash', () =>
+                    [
+                      'Remove',
+                      'trash',
+                      () =>
                         confirm({
                           title: `Delete the policy ${p.textContent}?`,
                           text: 'Its text is not kept.',
                           action: 'Delete',
                           send: () => saveInlinePolicy(iam, kind, name, p.textContent, documents[i]),
-                        })],
+                        }),
+                    ],
                   ]
                 : [],
             })),
@@ -351,10 +360,12 @@ export async function identityPage(page, place, name) {
     isSelf = place === 'users' && session.arn.endsWith(`user/${name}`),
     check = place === 'users' && session.has('server') && policyCheck(page, name);
   // Any change can outdate the result of the check.
-  const changing = (call, isChange) => (first, ...rest) => {
-    if (check && isChange(first)) check.draw();
-    return call(first, ...rest);
-  };
+  const changing =
+    (call, isChange) =>
+    (first, ...rest) => {
+      if (check && isChange(first)) check.draw();
+      return call(first, ...rest);
+    };
   const context = {
     ...page,
     iam: changing(page.iam, action => !/^(Get|List)/.test(action)),
@@ -377,7 +388,8 @@ export async function identityPage(page, place, name) {
       policies(context, kind, name, may(/^(Put|Attach|Detach|Delete).+Policy$/)),
       place === 'users' && groupsOf(context, name, mayJoin),
       check,
-      place === 'groups' && members(context, name, !isInDirectory(identity) && may(/^(AddUserTo|RemoveUserFrom)Group$/)),
+      place === 'groups' &&
+        members(context, name, !isInDirectory(identity) && may(/^(AddUserTo|RemoveUserFrom)Group$/)),
       place === 'roles' && trust(context, name, may(/^UpdateAssumeRolePolicy$/)),
     ),
     may(/^Delete(User|Group|Role)$/) &&
@@ -395,7 +407,12 @@ export async function identityPage(page, place, name) {
             [
               'Delete',
               async () =>
-                (await askToDelete(context, { kind: kind.one, name, title: `Delete ${name}?`, text: 'This cannot be undone.' })) && gone(),
+                (await askToDelete(context, {
+                  kind: kind.one,
+                  name,
+                  title: `Delete ${name}?`,
+                  text: 'This cannot be undone.',
+                })) && gone(),
               { look: 'danger' },
             ],
           ],

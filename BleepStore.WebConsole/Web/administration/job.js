@@ -48,7 +48,7 @@ const finding = f =>
  * @param read   async () => the job's status from the admin API, or { state: 'idle' }
  * @param start  handles the start button; resolves to a truthy value if the job started
  */
-export function job({ title, text, action = 'Start', read, start, stop, ended = () => undefined, signal }) {
+export function job({ title, text, action = 'Start', read, start, stop, ended = () => undefined, session, signal }) {
   const name = h('h3', {}, title),
     bar = h('progress', { 'aria-label': title, max: 1 }),
     state = h('p', { role: 'status' }),
@@ -123,7 +123,7 @@ export function job({ title, text, action = 'Start', read, start, stop, ended = 
       'div',
       { class: 'top' },
       h('div', { class: 'words' }, name, h('div', { class: 'state' }, h('p', {}, text), state), bar),
-      h('div', { class: 'acts' }, begin, end),
+      session.has('operate') && h('div', { class: 'acts' }, begin, end),
     ),
     more,
   );

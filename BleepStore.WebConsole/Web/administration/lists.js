@@ -58,7 +58,13 @@ const about = {
 const OWN_KEYS = policyText([
   {
     Effect: 'Allow',
-    Action: ['iam:CreateAccessKey', 'iam:ListAccessKeys', 'iam:UpdateAccessKey', 'iam:DeleteAccessKey', 'iam:GetAccessKeyLastUsed'],
+    Action: [
+      'iam:CreateAccessKey',
+      'iam:ListAccessKeys',
+      'iam:UpdateAccessKey',
+      'iam:DeleteAccessKey',
+      'iam:GetAccessKeyLastUsed',
+    ],
     Resource: 'arn:aws:iam::*:user/${aws:username}',
   },
 ]);
@@ -77,7 +83,8 @@ async function createUser({ iam, s3, session }) {
   if (!made) return;
   try {
     await rights.give(iam, kinds.users, name.value, { isNew: true });
-    if (ownKeys.checked) await iam('PutUserPolicy', { UserName: name.value, PolicyName: 'own-keys', PolicyDocument: OWN_KEYS });
+    if (ownKeys.checked)
+      await iam('PutUserPolicy', { UserName: name.value, PolicyName: 'own-keys', PolicyDocument: OWN_KEYS });
     await newKey(iam, name.value);
   } finally {
     location.hash = to(`users/${name.value}`);
@@ -147,8 +154,13 @@ export function list(context, place, may) {
       ],
       load: async marker => {
         const wanted = search.value.trim().toLowerCase(),
-          page = wanted ? { members: await listed(iam, action, members) } : await pageOf(iam, action, members, {}, marker),
-          isWanted = m => text(m, isPolicy ? 'PolicyName' : kinds[place].name).toLowerCase().includes(wanted);
+          page = wanted
+            ? { members: await listed(iam, action, members) }
+            : await pageOf(iam, action, members, {}, marker),
+          isWanted = m =>
+            text(m, isPolicy ? 'PolicyName' : kinds[place].name)
+              .toLowerCase()
+              .includes(wanted);
         return {
           next: page.next,
           rows: page.members.filter(isWanted).map(m => ({
@@ -171,12 +183,15 @@ export function list(context, place, may) {
           isPolicy ? row.uses : day(row.created),
         ],
       }),
-      empty: () => search.value.trim() ? [icon('search'), h('h2', {}, 'Nothing found')] : [
-        icon(picture),
-        h('h2', {}, none),
-        h('p', {}, hint),
-        may && h('div', { class: 'buttons' }, button(label, make, { look: 'main', icon: 'plus' })),
-      ],
+      empty: () =>
+        search.value.trim()
+          ? [icon('search'), h('h2', {}, 'Nothing found')]
+          : [
+              icon(picture),
+              h('h2', {}, none),
+              h('p', {}, hint),
+              may && h('div', { class: 'buttons' }, button(label, make, { look: 'main', icon: 'plus' })),
+            ],
     },
     signal,
   );

@@ -6,7 +6,7 @@ import { date } from '../lib/format.js';
 import { badge, group, line, panels } from '../panels/panels.js';
 import { job } from './job.js';
 
-export function checks({ admin, signal }) {
+export function checks({ admin, session, signal }) {
   const of = (name, run) => ({
     read: async () => run(await admin('GET', `/admin/${name}`, { signal })),
     stop: () => admin('DELETE', `/admin/${name}`),
@@ -36,6 +36,7 @@ export function checks({ admin, signal }) {
     group(
       'Integrity checks',
       job({
+        session,
         title: 'Scrub',
         text: 'Reads all object data and verifies its checksums.',
         ...of('scrub', view => {
@@ -47,6 +48,7 @@ export function checks({ admin, signal }) {
         ended: () => (scrubbed ? `Last completed ${date(scrubbed)}.` : 'Not run since startup.'),
       }),
       job({
+        session,
         title: 'Consistency check',
         text: 'Checks that metadata and object data are consistent.',
         ...of('fsck', view => view),
@@ -137,6 +139,7 @@ export async function backups({ admin, session, signal }) {
     group(
       'Backups',
       job({
+        session,
         title: 'Back up now',
         text: 'Creates a point-in-time snapshot of the store. Later backups copy only new data.',
         signal,

@@ -7,9 +7,11 @@ const words = {
   BucketNotEmpty: 'The bucket still contains objects or versions. Empty it first.',
   EntityTooLarge: 'The upload exceeds the server’s size limit.',
   InsufficientStorage: 'The server’s disk is full. Free some space, then try again.',
-  InvalidAccessKeyId: 'Unknown or deactivated access key. Check it for typos. It may also have expired, or its user or account may be disabled.',
+  InvalidAccessKeyId:
+    'Unknown or deactivated access key. Check it for typos. It may also have expired, or its user or account may be disabled.',
   InvalidBucketName: 'Use 3 to 63 lowercase letters, digits and hyphens, such as holiday-photos.',
-  InvalidClientTokenId: 'Unknown or deactivated access key. Check it for typos. It may also have expired, or its user or account may be disabled.',
+  InvalidClientTokenId:
+    'Unknown or deactivated access key. Check it for typos. It may also have expired, or its user or account may be disabled.',
   InvalidObjectState: 'The file is archived. Choose Restore from archive first.',
   InvalidTag: 'A tag is too long or contains an invalid character.',
   KeyTooLongError: 'That name is too long.',

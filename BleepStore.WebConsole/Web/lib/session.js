@@ -195,6 +195,18 @@ export class Session extends EventTarget {
     return isOver ? undefined : new Session(settings, keys);
   }
 
+  /** Resolves to this session, after adding the pages that its user has gained and removing a lost server role. */
+  async withCurrentFeatures() {
+    if (this.arn.endsWith(':root')) return this;
+    const signal = AbortSignal.timeout(3000),
+      rights = await adminRequest(this.#keys, 'GET', '/console/rights', { signal }).catch(() => undefined);
+    if (!rights) return this;
+    const kept = this.#keys.features.filter(feature => !ROLE_FEATURES.Administrator.includes(feature)),
+      gained = [...(ROLE_FEATURES[rights.server_role] ?? []), ...(rights.lists_users ? ['identities'] : [])];
+    this.#store({ ...this.#keys, features: [...new Set([...kept, ...gained])] });
+    return this;
+  }
+
   /** Checks another tab's credentials. That tab may not have noticed that the server no longer accepts them. */
   static async canJoin(keys) {
     if (!isForThisConsole(keys) || isExpiring(keys)) return false;

@@ -31,7 +31,7 @@ export async function signIn(settings) {
     // An earlier session would hide a link's failure, and may belong to a different user.
     return (!link && Session.restore(settings)) || showSignIn(settings, explain(e));
   }
-  return Session.restore(settings) ?? joinOrSignIn(settings);
+  return Session.restore(settings)?.withCurrentFeatures() ?? joinOrSignIn(settings);
 }
 
 async function joinOrSignIn(settings) {

@@ -33,9 +33,7 @@ async function create({ session, settings }) {
       session.login && input({ type: 'password', autocomplete: 'current-password', required: true, autofocus: true });
   const send = async () => {
     const keys = password ? await directoryKeys(settings, session.login, password.value) : await session.keys();
-    return action(keys, 'iam', 'CreateAccessKey', options.read()).catch(
-      explained,
-    );
+    return action(keys, 'iam', 'CreateAccessKey', options.read()).catch(explained);
   };
   const xml = await ask(
     { title: 'New access key', action: 'Create key', send },
