@@ -99,8 +99,17 @@ internal sealed class AdminCommands(CommandBuilder cli)
     private Command CreateKey(Argument<string> user)
     {
         var label = new Option<string?>("--label") { Description = "What the key is for", HelpName = "TEXT" };
-        var expires = new Option<string?>("--expires") { Description = "End the key after this time, such as 90d", HelpName = "DURATION" };
-        return cli.CreateAdmin("create", "Create an access key. The secret is shown only once.", [user, label, expires, _account], CreateAsync);
+        var expires = new Option<string?>("--expires")
+        {
+            Description = "End the key after this time, such as 90d",
+            HelpName = "DURATION",
+        };
+        return cli.CreateAdmin(
+            "create",
+            "Create an access key. The secret is shown only once.",
+            [user, label, expires, _account],
+            CreateAsync
+        );
 
         async Task<int> CreateAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
         {
@@ -113,7 +122,10 @@ internal sealed class AdminCommands(CommandBuilder cli)
             if (parsed.GetValue(expires) is not null && key.ExpiresAt is null)
             {
                 await client.SendAsync(CredentialRoutes.DeleteCredential.Call(key.AccessKey), cancellationToken);
-                throw new CommandException(ExitCodes.Failure, "The server ignored --expires, so the key was deleted again. Upgrade the server first.");
+                throw new CommandException(
+                    ExitCodes.Failure,
+                    "The server ignored --expires, so the key was deleted again. Upgrade the server first."
+                );
             }
 
             return await cli.PrintAsync(json);

@@ -143,6 +143,7 @@ internal sealed class CommandBuilder(
     ) => CreateConnected(name, description, symbols, AdminUrl, async (parsed, target, cancellationToken) =>
         {
             using var client = await target.ConnectAsync(cancellationToken);
+            client.Warnings = errors;
             return await action(parsed, client, cancellationToken);
         });
 

@@ -178,7 +178,11 @@ internal sealed class ConsolePermissions(
         await json.FlushAsync(cancellationToken);
     }
 
-    private async Task WriteAdministrationAsync(Utf8JsonWriter json, VerifiedRequest request, CancellationToken cancellationToken)
+    private async Task WriteAdministrationAsync(
+        Utf8JsonWriter json,
+        VerifiedRequest request,
+        CancellationToken cancellationToken
+    )
     {
         var query = new QueryRequest(S3Query.Empty, request.Caller, request.Incoming);
         var role = await roles.FindAsync(query.Caller, request.Incoming, action: null, cancellationToken);
@@ -187,7 +191,13 @@ internal sealed class ConsolePermissions(
     }
 
     // Adds CreateBucket or PutObject if the caller may use it for some names.
-    private async Task AddScopedAsync(HashSet<string> allowed, VerifiedRequest request, string? bucket, string? prefix, CancellationToken cancellationToken)
+    private async Task AddScopedAsync(
+        HashSet<string> allowed,
+        VerifiedRequest request,
+        string? bucket,
+        string? prefix,
+        CancellationToken cancellationToken
+    )
     {
         var definition = CreateBucket.Definition;
         var folder = "";
@@ -199,7 +209,11 @@ internal sealed class ConsolePermissions(
 
         foreach (var name in await samples.ListAsync((Caller.Account)request.Caller, folder, cancellationToken))
         {
-            var sample = VerifiedRequest.Verifier.ForObject(request, bucket ?? name, bucket is null ? null : prefix + name);
+            var sample = VerifiedRequest.Verifier.ForObject(
+                request,
+                bucket ?? name,
+                bucket is null ? null : prefix + name
+            );
             if (!allowed.Contains(definition.Name) && await IsAllowedAsync(sample, definition, cancellationToken))
             {
                 allowed.Add(definition.Name);

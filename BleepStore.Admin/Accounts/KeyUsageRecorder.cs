@@ -5,7 +5,8 @@ using BleepStore.S3.Requests;
 namespace BleepStore.Admin.Accounts;
 
 /// <summary>Saves the uses of access keys every minute, and when the server stops.</summary>
-internal sealed class KeyUsageRecorder(KeyUsage usage, ReadOnlyMode readOnly, JobRunner jobs, TimeProvider time) : BackgroundService
+internal sealed class KeyUsageRecorder(KeyUsage usage, ReadOnlyMode readOnly, JobRunner jobs, TimeProvider time)
+    : BackgroundService
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan CleanupInterval = TimeSpan.FromDays(1);
@@ -20,13 +21,20 @@ internal sealed class KeyUsageRecorder(KeyUsage usage, ReadOnlyMode readOnly, Jo
             return;
         }
 
-        var job = Job.Every("key_use_recording", Interval, SaveAsync) with { InitialDelay = Interval, Hold = readOnly.Hold };
+        var job = Job.Every("key_use_recording", Interval, SaveAsync) with
+        {
+            InitialDelay = Interval,
+            Hold = readOnly.Hold,
+        };
         await jobs.RunAsync(job, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (usage.HasUnsaved && readOnly.Hold.IsCompleted)
         {
             // A store that cannot be written must not keep the server from stopping.
             using var limit = new CancellationTokenSource(StopTimeout);
-            await usage.SaveAsync(limit.Token).WaitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await usage
+                .SaveAsync(limit.Token)
+                .WaitAsync(limit.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

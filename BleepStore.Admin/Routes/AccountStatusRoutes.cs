@@ -7,7 +7,12 @@ using BleepStore.S3.Authentication.Identities;
 namespace BleepStore.Admin.Routes;
 
 /// <summary>Turns an account off or on.</summary>
-internal sealed class AccountStatusRoutes(IMetadataStore metadata, AccountDirectory accounts, RootAccount root, TimeProvider time) : IAdminRoutes
+internal sealed class AccountStatusRoutes(
+    IMetadataStore metadata,
+    AccountDirectory accounts,
+    RootAccount root,
+    TimeProvider time
+) : IAdminRoutes
 {
     public static readonly AdminRoute<CredentialRoutes.NewStatus, NoContent> SetAccountStatus = new(
         "PUT /admin/accounts/{account}/status",
@@ -31,7 +36,12 @@ internal sealed class AccountStatusRoutes(IMetadataStore metadata, AccountDirect
 
         // An account that never had a key of its own has no such record.
         var created = IdentityEditor.NewRecord(account, IdentityKind.AccountRoot, "");
-        var command = new ReviseIdentity(account, IdentityKind.AccountRoot, "", stored => (stored ?? created) with { IsDisabled = !status.Active })
+        var command = new ReviseIdentity(account, IdentityKind.AccountRoot, "", stored =>
+            (stored ?? created) with
+            {
+                IsDisabled = !status.Active,
+            }
+        )
         {
             Time = time.GetUtcNow(),
         };

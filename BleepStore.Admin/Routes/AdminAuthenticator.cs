@@ -12,7 +12,11 @@ namespace BleepStore.Admin.Routes;
 /// Authenticates admin API requests. A request must come from a local command, carry the admin bearer token, or have a SigV4 Authorization
 /// header signed by root or by the holder of a server role. The client is not told what is wrong with its credentials.
 /// </summary>
-internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, ServerRoles roles, BleepStoreOptions options)
+internal sealed class AdminAuthenticator(
+    VerifiedRequest.Verifier verifier,
+    ServerRoles roles,
+    BleepStoreOptions options
+)
 {
     private const string BearerScheme = "Bearer ";
     private const string SignatureScheme = "AWS4-HMAC-SHA256 ";

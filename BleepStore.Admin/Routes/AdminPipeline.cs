@@ -151,10 +151,12 @@ internal sealed partial class AdminPipeline(
         RequestTracing.SetName(chosen.Name);
         _ = chosen.Matches(incoming.RawPath, out var argument);
         var decoded = argument is null ? null : PercentEncoding.Decode(argument, plusIsSpace: false);
+        var warned = chosen == IamImportRoutes.ImportMinioIam ? null : context.Response;
+
         // Only routes that need the root role change identities.
         using var guard = AccessGuard.Enter(
             recheck,
-            roles.CheckFor(caller: null, incoming, context.Response, text => new AdminException(AdminResponse.Conflict(text)))
+            roles.CheckFor(caller: null, incoming, warned, text => new AdminException(AdminResponse.Conflict(text)))
         );
         (incoming, var document) = admission.OpenDocument(context, incoming, chosen.MaxBodyBytes);
         using var memory = document;

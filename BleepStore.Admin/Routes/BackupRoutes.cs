@@ -128,7 +128,11 @@ internal sealed class BackupRoutes(
             && body is { EndpointUrl: null, AccessKey: null, Keep: null, WithRootKey: false, AllowUnmounted: false };
         if (!isConfigured)
         {
-            AdminRequest.RequireRole(role, ServerRole.Root, "A backup with another target than backup.target, or with its own options,");
+            AdminRequest.RequireRole(
+                role,
+                ServerRole.Root,
+                "A backup with another target than backup.target, or with its own options,"
+            );
         }
 
         return new BackupRequest

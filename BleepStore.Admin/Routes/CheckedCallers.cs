@@ -60,7 +60,9 @@ internal sealed class CheckedCallers(
         return name switch
         {
             "anonymous" or "*" => new CheckedCaller(Caller.Anonymous.Instance),
-            "root" => await WithAccountStateAsync(new(new Caller.Account(account, account, AccessKey: "", IsRoot: false))),
+            "root" => await WithAccountStateAsync(
+                new(new Caller.Account(account, account, AccessKey: "", IsRoot: false))
+            ),
             _ => throw new AdminException(
                 AdminResponse.NotFound(
                     $"The account has no user {LogText.Quote(name)}, and no role or permanent access key has that name. "
@@ -70,7 +72,12 @@ internal sealed class CheckedCallers(
         };
 
         async ValueTask<CheckedCaller> WithAccountStateAsync(CheckedCaller found) =>
-            await _causes.FindForAccountAsync(account, cancellationToken) is { } cause ? found with { Rejection = cause } : found;
+            await _causes.FindForAccountAsync(account, cancellationToken) is { } cause
+                ? found with
+                {
+                    Rejection = cause,
+                }
+                : found;
     }
 
     private static Caller.Account CallerOf(IdentityRecord identity) =>
@@ -89,7 +96,8 @@ internal sealed class CheckedCallers(
         {
             return await ForKeyAsync(roleKey, cancellationToken) with
             {
-                Note = $"The keys of this user act as an OpenID Connect sign-in to a role. This is the result for the key {roleKey.AccessKey}.",
+                Note =
+                    $"The keys of this user act as an OpenID Connect sign-in to a role. This is the result for the key {roleKey.AccessKey}.",
             };
         }
 
@@ -113,7 +121,10 @@ internal sealed class CheckedCallers(
     }
 
     // Prefers a key that works, so that an expired one does not hide it.
-    private async ValueTask<CredentialRecord?> FindRoleKeyAsync(IdentityRecord user, CancellationToken cancellationToken)
+    private async ValueTask<CredentialRecord?> FindRoleKeyAsync(
+        IdentityRecord user,
+        CancellationToken cancellationToken
+    )
     {
         CredentialRecord? found = null;
         foreach (var accessKey in user.AccessKeys)

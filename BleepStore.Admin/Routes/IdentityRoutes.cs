@@ -59,7 +59,12 @@ internal sealed class IdentityRoutes(
         "Create an access key. Only this response has its secret."
     )
     {
-        Query = [Account, Text("label", "What the key is for."), Text("expires", "How long the key works, such as 90d.")],
+        Query =
+        [
+            Account,
+            Text("label", "What the key is for."),
+            Text("expires", "How long the key works, such as 90d."),
+        ],
         Statuses = [StatusCodes.Status201Created],
     };
 
@@ -114,7 +119,14 @@ internal sealed class IdentityRoutes(
     {
         var root = await metadata.FindIdentityAsync(account.Id, IdentityKind.AccountRoot, "", cancellationToken);
         var source = root is null ? null : await declarations.FindSourceAsync(root, cancellationToken);
-        return new AccountView(account.Id, AccountNumber.Of(account.Id), account.DisplayName, account.Email, root is not { IsDisabled: true }, source);
+        return new AccountView(
+            account.Id,
+            AccountNumber.Of(account.Id),
+            account.DisplayName,
+            account.Email,
+            root is not { IsDisabled: true },
+            source
+        );
     }
 
     private async ValueTask<IdentityView> ViewAsync(IdentityRecord identity, CancellationToken cancellationToken)
@@ -125,7 +137,10 @@ internal sealed class IdentityRoutes(
 
     private async ValueTask<IdentityView> ViewWithUseAsync(IdentityRecord identity, CancellationToken cancellationToken)
     {
-        var keys = await identities.EnumerateKeysAsync(identity, cancellationToken).Select(ViewKeyAsync).ToListAsync(cancellationToken);
+        var keys = await identities
+            .EnumerateKeysAsync(identity, cancellationToken)
+            .Select(ViewKeyAsync)
+            .ToListAsync(cancellationToken);
         var lastUsed = keys.Max(key => key.LastUsed);
         return await ViewAsync(identity, cancellationToken) with
         {
@@ -137,7 +152,16 @@ internal sealed class IdentityRoutes(
     private async ValueTask<KeyView> ViewKeyAsync(CredentialRecord key, CancellationToken cancellationToken)
     {
         var (lastUsed, unusedSince) = await usage.FindAsync(key, cancellationToken);
-        return new KeyView(key.AccessKey, key.Active, key.CreatedAt, key.ExpiresAt, key.Name, lastUsed, unusedSince, declarations.FindSource(key));
+        return new KeyView(
+            key.AccessKey,
+            key.Active,
+            key.CreatedAt,
+            key.ExpiresAt,
+            key.Name,
+            lastUsed,
+            unusedSince,
+            declarations.FindSource(key)
+        );
     }
 
     private static string? FindLabel(AdminRequest request) =>
@@ -149,7 +173,10 @@ internal sealed class IdentityRoutes(
         request.Query("expires") switch
         {
             null => null,
-            var text when Durations.TryParse(text, out var lifetime) && lifetime > TimeSpan.Zero && lifetime.TotalDays <= 36_500 => lifetime,
+            var text
+                when Durations.TryParse(text, out var lifetime)
+                    && lifetime > TimeSpan.Zero
+                    && lifetime.TotalDays <= 36_500 => lifetime,
             _ => throw new AdminException(AdminResponse.BadRequest("expires must be a duration such as 12h or 90d.")),
         };
 
@@ -294,7 +321,11 @@ internal sealed class IdentityRoutes(
         }
 
         var (credential, secret) = credentials.Generate(user, user.Name);
-        credential = credential with { Name = FindLabel(request), ExpiresAt = credential.CreatedAt + FindLifetime(request) };
+        credential = credential with
+        {
+            Name = FindLabel(request),
+            ExpiresAt = credential.CreatedAt + FindLifetime(request),
+        };
         var status = await metadata.ExecuteAsync(
             new CreateAccessKey
             {
@@ -313,7 +344,9 @@ internal sealed class IdentityRoutes(
         }
 
         return status == IdentityStatus.Done
-            ? AdminResponse.Created(new NewKey(user.Name, credential.AccessKey, secret, credential.CreatedAt, credential.ExpiresAt))
+            ? AdminResponse.Created(
+                new NewKey(user.Name, credential.AccessKey, secret, credential.CreatedAt, credential.ExpiresAt)
+            )
             : AdminIdentity.ToError(status, IdentityKind.User, user.Name);
     }
 
@@ -372,6 +405,11 @@ internal sealed class IdentityRoutes(
 
     internal sealed record KeyList(KeyView[] Keys);
 
-    internal sealed record NewKey(string User, string AccessKey, string SecretKey, DateTimeOffset CreatedAt,
-        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DateTimeOffset? ExpiresAt = null);
+    internal sealed record NewKey(
+        string User,
+        string AccessKey,
+        string SecretKey,
+        DateTimeOffset CreatedAt,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DateTimeOffset? ExpiresAt = null
+    );
 }

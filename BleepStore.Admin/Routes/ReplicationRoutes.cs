@@ -152,7 +152,11 @@ internal sealed class ReplicationRoutes(
     {
         if (request.Role < ServerRole.Root && await SelectsHeldAsync(request, cancellationToken))
         {
-            AdminRequest.RequireRole(request.Role, ServerRole.Root, "Resuming replication in a restored or copied store");
+            AdminRequest.RequireRole(
+                request.Role,
+                ServerRole.Root,
+                "Resuming replication in a restored or copied store"
+            );
         }
 
         return await ChangeAsync(request, control.ResumeAsync, cancellationToken);

@@ -25,7 +25,10 @@ internal sealed class BucketCommands(CommandBuilder cli)
 
     private readonly Option<string?> _url = ServerConnection.CreateUrlOption();
     private readonly BucketKeyOptions _key = new();
-    private readonly Option<bool> _versioning = new("--versioning") { Description = "Turn on versioning, which keeps overwritten and deleted objects" };
+    private readonly Option<bool> _versioning = new("--versioning")
+    {
+        Description = "Turn on versioning, which keeps overwritten and deleted objects",
+    };
 
     public Command Create()
     {
@@ -128,31 +131,61 @@ internal sealed class BucketCommands(CommandBuilder cli)
 
         return null;
 
-        Task SetVersioningAsync() => parsed.GetValue(_versioning) ? EnableVersioningAsync(connection, bucket, cancellationToken) : Task.CompletedTask;
+        Task SetVersioningAsync() =>
+            parsed.GetValue(_versioning)
+                ? EnableVersioningAsync(connection, bucket, cancellationToken)
+                : Task.CompletedTask;
     }
 
-    private static async Task EnableVersioningAsync(Connection connection, string bucket, CancellationToken cancellationToken) =>
+    private static async Task EnableVersioningAsync(
+        Connection connection,
+        string bucket,
+        CancellationToken cancellationToken
+    ) =>
         await connection.Client.PutBucketVersioningAsync(
-            new() { BucketName = bucket, VersioningConfig = new() { Status = VersionStatus.Enabled } },
+            new()
+            {
+                BucketName = bucket,
+                VersioningConfig = new() { Status = VersionStatus.Enabled },
+            },
             cancellationToken
         );
 
     /// <summary>Prints the buckets with their sizes. Returns the plain list instead if the admin API is unavailable.</summary>
-    private async Task<BucketPage?> PrintTableAsync(Connection connection, List<BucketView> buckets, CancellationToken cancellationToken)
+    private async Task<BucketPage?> PrintTableAsync(
+        Connection connection,
+        List<BucketView> buckets,
+        CancellationToken cancellationToken
+    )
     {
         QuotaRoutes.QuotaPage quotas;
         try
         {
-            using var admin = await connection.Target.ConnectAsync(cli.Errors, cancellationToken);
-            quotas = ClientJson.Parse<QuotaRoutes.QuotaPage>(await admin.ListAsync(QuotaRoutes.ListQuotas.Call(), cancellationToken));
+            using var admin = await connection.Target.ConnectAsync(cancellationToken);
+            quotas = ClientJson.Parse<QuotaRoutes.QuotaPage>(
+                await admin.ListAsync(QuotaRoutes.ListQuotas.Call(), cancellationToken)
+            );
         }
         catch (Exception e) when (e is CommandException or ConfigurationException)
         {
             return new BucketPage(buckets);
         }
 
-        var rows = buckets.Join(quotas.Buckets, bucket => bucket.Name, quota => quota.Bucket, (_, quota) => ToRow(quota));
-        await cli.PrintAsync(string.Join('\n', TextTable.Align([["NAME", "OBJECTS", "SIZE", "OBJECT QUOTA", "SIZE QUOTA"], .. rows])));
+        var rows = buckets.Join(
+            quotas.Buckets,
+            bucket => bucket.Name,
+            quota => quota.Bucket,
+            (_, quota) => ToRow(quota)
+        );
+        await cli.PrintAsync(
+            string.Join(
+                '\n',
+                TextTable.Align([
+                    ["NAME", "OBJECTS", "SIZE", "OBJECT QUOTA", "SIZE QUOTA"],
+                    .. rows,
+                ])
+            )
+        );
         return null;
 
         static string[] ToRow(QuotaRoutes.QuotaView quota) =>

@@ -36,7 +36,8 @@ internal sealed partial record BucketKey(string Name, string Access, string Pref
         {
             "read" => "read",
             "write" => "read, write and delete",
-            _ => "set lifecycle rules, which can delete versions for good, and CORS and tags, and read, write and delete",
+            _ =>
+                "set lifecycle rules, which can delete versions for good, and CORS and tags, and read, write and delete",
         };
 
     /// <summary>Escapes the characters that a policy would read as wildcards or variables.</summary>

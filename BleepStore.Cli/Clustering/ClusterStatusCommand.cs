@@ -66,8 +66,13 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
 
     internal static string FormatTable(ClusterStatus status, string[] shownElsewhere)
     {
-        var rows = TextTable.Align([["NODE", "ADDRESS", "STATE", "ZONE", "LAG", "FREE", "SAFE TO STOP"], .. status.Nodes.Select(ToRow)]);
-        var problems = status.Problems.Except(shownElsewhere).Select(problem => $"degraded: {LogText.Escape(problem, MaxMessageLength)}");
+        var rows = TextTable.Align([
+            ["NODE", "ADDRESS", "STATE", "ZONE", "LAG", "FREE", "SAFE TO STOP"],
+            .. status.Nodes.Select(ToRow),
+        ]);
+        var problems = status
+            .Problems.Except(shownElsewhere)
+            .Select(problem => $"degraded: {LogText.Escape(problem, MaxMessageLength)}");
         return string.Join('\n', rows.Append($"\nQuorum: {(status.HasQuorum ? "yes" : "no")}").Concat(problems));
     }
 
@@ -126,7 +131,9 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
             : parsed.GetValue(_check) ? await CheckAsync(client, cancellationToken)
             : (await QueryAsync(client, cancellationToken), Array.Empty<string>());
         var isTable = cli.PrintsToTerminal && CommandConventions.FindFormat(parsed) is null;
-        await cli.PrintAsync(isTable ? FormatTable(ClientJson.Parse<ClusterStatus>(response), shownElsewhere: problems) : response);
+        await cli.PrintAsync(
+            isTable ? FormatTable(ClientJson.Parse<ClusterStatus>(response), shownElsewhere: problems) : response
+        );
 
         // The warning about etcd can apply to every run on a healthy cluster. Scripts and cron jobs get it only in the JSON.
         var warnings = ReadMessages(response, "warnings")

@@ -12,6 +12,7 @@ using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Operations.QueryApi;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Cli.Connection;
@@ -29,6 +30,9 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
 
     /// <summary>The base URL of the admin API.</summary>
     public Uri Server => _server;
+
+    /// <summary>Receives the server's warnings about successful requests.</summary>
+    public TextWriter Warnings { get; set; } = TextWriter.Null;
 
     /// <summary>Removes the response timeout, for operations whose duration depends on the size of the store. No request may be running.</summary>
     public void DisableTimeout()
@@ -186,6 +190,13 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
             var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
             if (response.IsSuccessStatusCode)
             {
+                foreach (
+                    var warning in response.Headers.TryGetValues(ServerRoleGuard.WarningHeader, out var all) ? all : []
+                )
+                {
+                    await Warnings.WriteLineAsync($"bleepstore: warning: {LogText.EscapeControls(warning)}");
+                }
+
                 return response;
             }
 

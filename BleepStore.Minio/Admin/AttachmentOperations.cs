@@ -140,7 +140,9 @@ internal sealed class AttachmentOperations(
         arns = await policies.WithRolesAsync(call, arns, cancellationToken);
         var endedRoles = detach.Select(MinioRoles.FindArn).ToArray();
         var detached = identity
-            .AttachedPolicies.Where(arn => detach.Contains(AdminViews.PolicyName(arn), StringComparer.Ordinal) || endedRoles.Contains(arn))
+            .AttachedPolicies.Where(arn =>
+                detach.Contains(AdminViews.PolicyName(arn), StringComparer.Ordinal) || endedRoles.Contains(arn)
+            )
             .ToArray();
         await authorizer.RejectDeniedAttachmentsAsync(call, identity, arns, detached, cancellationToken);
         var change = new ChangeAccess

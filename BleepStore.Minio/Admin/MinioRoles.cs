@@ -47,9 +47,10 @@ internal static class MinioRoles
 
         var policy = PolicyCache.Compile(document, PolicyKind.Identity);
         var actions = ListAllowed(policy).ToHashSet(StringComparer.Ordinal);
-        var isUnmodified = arn == ManagedPolicy.AdministratorArn
-            ? actions.Contains("admin:*") && actions.Contains("s3:*")
-            : actions.SetEquals(Diagnostics) || actions.SetEquals(["admin:ServerInfo"]);
+        var isUnmodified =
+            arn == ManagedPolicy.AdministratorArn
+                ? actions.Contains("admin:*") && actions.Contains("s3:*")
+                : actions.SetEquals(Diagnostics) || actions.SetEquals(["admin:ServerInfo"]);
         return isUnmodified && policy.Statements.All(IsUnrestricted) ? arn : null;
     }
 

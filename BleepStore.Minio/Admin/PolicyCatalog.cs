@@ -142,13 +142,22 @@ internal sealed class PolicyCatalog(IdentityEditor identities, ServerRoles roles
     }
 
     /// <summary>Adds the server roles that go with the policies of a new attachment, as far as the caller can grant them.</summary>
-    public async Task<List<string>> WithRolesAsync(AdminCall call, IEnumerable<string> arns, CancellationToken cancellationToken)
+    public async Task<List<string>> WithRolesAsync(
+        AdminCall call,
+        IEnumerable<string> arns,
+        CancellationToken cancellationToken
+    )
     {
         var all = arns.ToList();
-        foreach (var name in all.Select(AdminViews.PolicyName).Where(name => MinioRoles.FindArn(name) is not null).ToList())
+        foreach (
+            var name in all.Select(AdminViews.PolicyName).Where(name => MinioRoles.FindArn(name) is not null).ToList()
+        )
         {
             var policy = await GetAsync(call, name, cancellationToken);
-            if (MinioRoles.FindArn(name, policy.Document ?? "") is { } role && await CanGrantAsync(call, role, cancellationToken))
+            if (
+                MinioRoles.FindArn(name, policy.Document ?? "") is { } role
+                && await CanGrantAsync(call, role, cancellationToken)
+            )
             {
                 all.Add(role);
             }
@@ -184,7 +193,8 @@ internal sealed class PolicyCatalog(IdentityEditor identities, ServerRoles roles
 
     private async Task<bool> CanGrantAsync(AdminCall call, string arn, CancellationToken cancellationToken) =>
         call.Account == root.Id
-        && await roles.FindAsync(call.Caller, call.Incoming, action: null, cancellationToken) >= ManagedPolicy.RoleOf(arn)
+        && await roles.FindAsync(call.Caller, call.Incoming, action: null, cancellationToken)
+            >= ManagedPolicy.RoleOf(arn)
         && await roles.FindObstacleAsync(cancellationToken) is null;
 
     // Creates the policy, or returns the existing policy with that name.

@@ -19,9 +19,14 @@ internal sealed class TraceOperations(LiveRequests requests, TraceStream stream,
     // The stream shows the requests of every account, so no policy but a server role can allow it.
     private async ValueTask RequireViewerAsync(AdminCall call, CancellationToken cancellationToken)
     {
-        if (await roles.FindAsync(call.Caller, call.Incoming, ServerRoles.TraceAction, cancellationToken) == ServerRole.None)
+        if (
+            await roles.FindAsync(call.Caller, call.Incoming, ServerRoles.TraceAction, cancellationToken)
+            == ServerRole.None
+        )
         {
-            throw AdminErrors.AccessDenied("Only the server's root credentials and the holders of a server role can watch requests.");
+            throw AdminErrors.AccessDenied(
+                "Only the server's root credentials and the holders of a server role can watch requests."
+            );
         }
     }
 

@@ -258,7 +258,8 @@ internal sealed class IdentityImportPlanner(
         foreach (var action in lost)
         {
             // A role or a wildcard keeps all that this server offers. Reporting the rest as a problem would make every import fail.
-            var report = role is not null || action.Contains('*', StringComparison.Ordinal) ? plan.Notes : plan.Problems;
+            var report =
+                role is not null || action.Contains('*', StringComparison.Ordinal) ? plan.Notes : plan.Problems;
             report.Add($"policy {name}: {DescribeLoss(action)}");
         }
 

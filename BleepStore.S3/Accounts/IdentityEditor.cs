@@ -170,10 +170,19 @@ internal sealed class IdentityEditor(
     }
 
     private static IdentityRecord? WithoutAccess(IdentityRecord? identity) =>
-        identity is null ? null : identity with { InlinePolicies = identity.InlinePolicies.Clear(), AttachedPolicies = [], Groups = [] };
+        identity is null
+            ? null
+            : identity with
+            {
+                InlinePolicies = identity.InlinePolicies.Clear(),
+                AttachedPolicies = [],
+                Groups = [],
+            };
 
     private string? FindObstacle(IdentityRecord identity) =>
         identity.References > 0
             ? $"The group {identity.Name} still has members. Remove them first."
-            : identity.AccessKeys.Select(credentials.FindDeletionObstacle).FirstOrDefault(obstacle => obstacle is not null);
+            : identity
+                .AccessKeys.Select(credentials.FindDeletionObstacle)
+                .FirstOrDefault(obstacle => obstacle is not null);
 }

@@ -70,7 +70,12 @@ internal sealed class RoleHolders(IMetadataStore metadata, AccountDirectory acco
         var role = Highest(GrantedTo(principal), trusted.GetValueOrDefault(principal.Id));
         foreach (var name in principal.Groups)
         {
-            var group = await metadata.FindIdentityAsync(principal.AccountId, IdentityKind.Group, name, cancellationToken);
+            var group = await metadata.FindIdentityAsync(
+                principal.AccountId,
+                IdentityKind.Group,
+                name,
+                cancellationToken
+            );
             role = Highest(role, GrantedTo(group));
         }
 

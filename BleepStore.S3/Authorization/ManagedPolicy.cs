@@ -79,7 +79,10 @@ internal sealed record ManagedPolicy(
     public ImmutableArray<KeyValuePair<string, string>> Tags { get; init; } = [];
 
     public PolicyDocument Compiled =>
-        field ??= PolicyDocument.Parse(Document, PolicyKind.Identity) with { IsServerRole = RoleOf(Arn) != ServerRole.None };
+        field ??= PolicyDocument.Parse(Document, PolicyKind.Identity) with
+        {
+            IsServerRole = RoleOf(Arn) != ServerRole.None,
+        };
 
     /// <summary>Returns the server role that attaching a policy grants.</summary>
     public static ServerRole RoleOf(string arn) =>

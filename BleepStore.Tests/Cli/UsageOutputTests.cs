@@ -15,7 +15,9 @@ public sealed class UsageOutputTests
     [Fact]
     public async Task Traffic_is_counted_for_buckets_with_a_series_and_summed_for_the_rest()
     {
-        await using var server = await TestServer.StartAsync(options => options.Set("observability.usage_series", "1").Set("server.buckets", "large,small"));
+        await using var server = await TestServer.StartAsync(options =>
+            options.Set("observability.usage_series", "1").Set("server.buckets", "large,small")
+        );
         var root = new QueryClient(server);
         await root.S3Async("PUT", "/large/a", "1234567");
         await root.S3Async("PUT", "/small/a", "1");
@@ -28,7 +30,9 @@ public sealed class UsageOutputTests
             """bleepstore_bucket_requests_total{bucket="large",account="bleepstore"} 1""",
             """bleepstore_bucket_requests_total{bucket="_other",account="_other"} 2""",
         ];
-        await TestTimeout.UntilAsync(async () => !expected.Except((await http.GetStringAsync("/metrics", Token)).Split('\n')).Any());
+        await TestTimeout.UntilAsync(async () =>
+            !expected.Except((await http.GetStringAsync("/metrics", Token)).Split('\n')).Any()
+        );
 
         (await http.GetStringAsync("/metrics", Token)).ShouldNotMatch("bucket=.(small|missing)");
     }
@@ -69,7 +73,13 @@ public sealed class UsageOutputTests
             ["BLEEPSTORE__SERVER__PORT"] = $"{server.Endpoint.Port}",
             ["BLEEPSTORE__SERVER__ADMIN_PORT"] = $"{server.AdminEndpoint!.Port}",
         };
-        var exitCode = await CommandLineApp.RunAsync(command.Split(' '), variables, output, TextWriter.Null, readAnswer: isTerminal ? () => "" : null);
+        var exitCode = await CommandLineApp.RunAsync(
+            command.Split(' '),
+            variables,
+            output,
+            TextWriter.Null,
+            readAnswer: isTerminal ? () => "" : null
+        );
         exitCode.ShouldBe(0);
         return output.ToString();
     }

@@ -17,14 +17,26 @@ internal sealed record IamStep(string Action, params (string Name, string Value)
 /// Lists the IAM requests that delete an identity, and what would stop them partway. After any of the requests, nobody has more access
 /// than before the first, and a new plan finishes the deletion.
 /// </summary>
-internal sealed class DeletionPlanner(IMetadataStore metadata, IdentityEditor identities, CredentialStore credentials, RootAccount root)
+internal sealed class DeletionPlanner(
+    IMetadataStore metadata,
+    IdentityEditor identities,
+    CredentialStore credentials,
+    RootAccount root
+)
 {
     /// <summary>Returns the parameter by which IAM requests name an identity.</summary>
     public static (string Name, string Value) ParameterOf(IdentityRecord identity) =>
-        identity.Kind == IdentityKind.Policy ? ("PolicyArn", IdentityArn.Of(identity)) : ($"{identity.Kind}Name", identity.Name);
+        identity.Kind == IdentityKind.Policy
+            ? ("PolicyArn", IdentityArn.Of(identity))
+            : ($"{identity.Kind}Name", identity.Name);
 
     /// <summary>Returns why the deletion would fail partway, widen access or not last, or null. Permissions are not checked.</summary>
-    public async Task<string?> FindObstacleAsync(IdentityRecord identity, Caller.Account caller, bool isMinio, CancellationToken cancellationToken)
+    public async Task<string?> FindObstacleAsync(
+        IdentityRecord identity,
+        Caller.Account caller,
+        bool isMinio,
+        CancellationToken cancellationToken
+    )
     {
         if (identity is { Kind: IdentityKind.User, Directory.Suspension: null })
         {
@@ -51,7 +63,9 @@ internal sealed class DeletionPlanner(IMetadataStore metadata, IdentityEditor id
             }
         }
 
-        return identity.AccessKeys.Select(credentials.FindDeletionObstacle).FirstOrDefault(obstacle => obstacle is not null);
+        return identity
+            .AccessKeys.Select(credentials.FindDeletionObstacle)
+            .FirstOrDefault(obstacle => obstacle is not null);
     }
 
     public async Task<List<IamStep>> ListStepsAsync(IdentityRecord identity, CancellationToken cancellationToken)
@@ -64,7 +78,11 @@ internal sealed class DeletionPlanner(IMetadataStore metadata, IdentityEditor id
             .. await ListReleasesAsync(identity, cancellationToken),
             .. identity.Groups.Select(group => new IamStep("RemoveUserFromGroup", self, ("GroupName", group))),
             .. await ListPolicyRemovalsAsync(identity, cancellationToken),
-            .. versions.Select(version => new IamStep("DeletePolicyVersion", self, ("VersionId", IamNames.VersionIdOf(version.Number)))),
+            .. versions.Select(version => new IamStep(
+                "DeletePolicyVersion",
+                self,
+                ("VersionId", IamNames.VersionIdOf(version.Number))
+            )),
             new IamStep($"Delete{identity.Kind}", self),
         ];
     }
@@ -75,23 +93,35 @@ internal sealed class DeletionPlanner(IMetadataStore metadata, IdentityEditor id
         var ofBuckets = metadata
             .EnumerateBucketsAsync(identity.AccountId, prefix: "", after: null, 1000, cancellationToken)
             .Select(bucket => bucket.Configurations.GetValueOrDefault(BucketAccess.PolicyName));
-        var ofRoles = identities.EnumerateAsync(identity.AccountId, IdentityKind.Role, cancellationToken).Select(role => role.Document);
-        return await ofBuckets.Concat(ofRoles).CountAsync(text => text?.Contains(identity.Id, StringComparison.Ordinal) == true, cancellationToken);
+        var ofRoles = identities
+            .EnumerateAsync(identity.AccountId, IdentityKind.Role, cancellationToken)
+            .Select(role => role.Document);
+        return await ofBuckets
+            .Concat(ofRoles)
+            .CountAsync(text => text?.Contains(identity.Id, StringComparison.Ordinal) == true, cancellationToken);
     }
 
     private static bool HasDeny(string? document) =>
-        PolicyCache.Compile(document ?? "", PolicyKind.Identity).Statements.Any(statement => statement.Effect == PolicyEffect.Deny);
+        PolicyCache
+            .Compile(document ?? "", PolicyKind.Identity)
+            .Statements.Any(statement => statement.Effect == PolicyEffect.Deny);
 
     private async Task<bool> DeniesAsync(IdentityRecord identity, CancellationToken cancellationToken) =>
         identity.Kind == IdentityKind.Group
             ? await IdentityPolicies.CanDenyAsync(metadata, identity, cancellationToken)
             : HasDeny(identity.Document);
 
-    private async Task<bool> GivesAccessToAsync(IdentityRecord identity, Caller.Account caller, CancellationToken cancellationToken)
+    private async Task<bool> GivesAccessToAsync(
+        IdentityRecord identity,
+        Caller.Account caller,
+        CancellationToken cancellationToken
+    )
     {
         var kind = caller.Session?.Role is null ? IdentityKind.User : IdentityKind.Role;
-        if ((caller.Session?.Role ?? caller.User) is not { } name
-            || await identities.FindAsync(caller.AccountId, kind, name, cancellationToken) is not { } own)
+        if (
+            (caller.Session?.Role ?? caller.User) is not { } name
+            || await identities.FindAsync(caller.AccountId, kind, name, cancellationToken) is not { } own
+        )
         {
             return false;
         }
@@ -103,7 +133,9 @@ internal sealed class DeletionPlanner(IMetadataStore metadata, IdentityEditor id
         }
 
         var arn = IdentityArn.Of(identity);
-        return sources.OfType<IdentityRecord>().Any(source => source.Id == identity.Id || source.AttachedPolicies.Contains(arn));
+        return sources
+            .OfType<IdentityRecord>()
+            .Any(source => source.Id == identity.Id || source.AttachedPolicies.Contains(arn));
     }
 
     // Removes a group's members, or detaches a policy from its holders.
@@ -111,7 +143,8 @@ internal sealed class DeletionPlanner(IMetadataStore metadata, IdentityEditor id
     {
         var self = ParameterOf(identity);
         var steps = new List<IamStep>();
-        IdentityKind[] kinds = identity.References > 0 ? [IdentityKind.User, IdentityKind.Group, IdentityKind.Role] : [];
+        IdentityKind[] kinds =
+            identity.References > 0 ? [IdentityKind.User, IdentityKind.Group, IdentityKind.Role] : [];
         foreach (var kind in kinds)
         {
             await foreach (var other in identities.EnumerateAsync(identity.AccountId, kind, cancellationToken))
@@ -131,16 +164,26 @@ internal sealed class DeletionPlanner(IMetadataStore metadata, IdentityEditor id
     }
 
     // A role's sessions work until it is deleted, so its Deny statements go last.
-    private async Task<IEnumerable<IamStep>> ListPolicyRemovalsAsync(IdentityRecord identity, CancellationToken cancellationToken)
+    private async Task<IEnumerable<IamStep>> ListPolicyRemovalsAsync(
+        IdentityRecord identity,
+        CancellationToken cancellationToken
+    )
     {
         var self = ParameterOf(identity);
         var removals = identity
-            .InlinePolicies.Select(policy => (Step: new IamStep($"Delete{identity.Kind}Policy", self, ("PolicyName", policy.Key)), Denies: HasDeny(policy.Value)))
+            .InlinePolicies.Select(policy =>
+                (
+                    Step: new IamStep($"Delete{identity.Kind}Policy", self, ("PolicyName", policy.Key)),
+                    Denies: HasDeny(policy.Value)
+                )
+            )
             .ToList();
         foreach (var arn in identity.AttachedPolicies)
         {
             var policy = await metadata.FindManagedPolicyAsync(identity.AccountId, arn, cancellationToken);
-            removals.Add((new IamStep($"Detach{identity.Kind}Policy", self, ("PolicyArn", arn)), HasDeny(policy?.Document)));
+            removals.Add(
+                (new IamStep($"Detach{identity.Kind}Policy", self, ("PolicyArn", arn)), HasDeny(policy?.Document))
+            );
         }
 
         return removals.OrderBy(removal => removal.Denies).Select(removal => removal.Step);

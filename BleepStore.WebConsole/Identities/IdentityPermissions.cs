@@ -43,7 +43,9 @@ internal sealed class IdentityPermissions(
         new JsonObject
         {
             ["action"] = step.Action,
-            ["parameters"] = new JsonObject(step.Parameters.Select(each => KeyValuePair.Create(each.Name, (JsonNode?)each.Value))),
+            ["parameters"] = new JsonObject(
+                step.Parameters.Select(each => KeyValuePair.Create(each.Name, (JsonNode?)each.Value))
+            ),
         };
 
     // A caller who may not read the identity does not learn whether it exists.
@@ -58,20 +60,38 @@ internal sealed class IdentityPermissions(
             _ => null,
         };
         var name = request.Query["name"] ?? "";
-        var identity = kind is not null && IamNames.IsName(name, IamLimits.MaxName)
-            ? await identities.FindAsync(((Caller.Account)request.Caller).AccountId, kind.Value, name, cancellationToken)
-            : null;
-        return identity is not null
-            && await FindDenialAsync(request, new IamStep($"Get{kind}", DeletionPlanner.ParameterOf(identity)), cancellationToken) is null
+        var identity =
+            kind is not null && IamNames.IsName(name, IamLimits.MaxName)
+                ? await identities.FindAsync(
+                    ((Caller.Account)request.Caller).AccountId,
+                    kind.Value,
+                    name,
+                    cancellationToken
+                )
+                : null;
+        return
+            identity is not null
+            && await FindDenialAsync(
+                request,
+                new IamStep($"Get{kind}", DeletionPlanner.ParameterOf(identity)),
+                cancellationToken
+            )
+                is null
             ? identity
             : throw new S3Exception(S3Errors.AccessDenied);
     }
 
-    private async Task<JsonObject> ListAllowedAsync(VerifiedRequest request, IdentityRecord identity, CancellationToken cancellationToken)
+    private async Task<JsonObject> ListAllowedAsync(
+        VerifiedRequest request,
+        IdentityRecord identity,
+        CancellationToken cancellationToken
+    )
     {
         var self = DeletionPlanner.ParameterOf(identity);
         var allowed = new JsonArray();
-        foreach (var action in _actions.Values.Where(action => action.Kind == identity.Kind && action.Parameter == self.Name))
+        foreach (
+            var action in _actions.Values.Where(action => action.Kind == identity.Kind && action.Parameter == self.Name)
+        )
         {
             if (await FindDenialAsync(request, new IamStep(action.Name, self), cancellationToken) is null)
             {
@@ -82,7 +102,11 @@ internal sealed class IdentityPermissions(
         return new JsonObject { ["actions"] = allowed };
     }
 
-    private async Task<JsonObject> PlanDeletionAsync(VerifiedRequest request, IdentityRecord identity, CancellationToken cancellationToken)
+    private async Task<JsonObject> PlanDeletionAsync(
+        VerifiedRequest request,
+        IdentityRecord identity,
+        CancellationToken cancellationToken
+    )
     {
         var steps = await deletions.ListStepsAsync(identity, cancellationToken);
         if (await FindObstacleAsync(request, identity, steps, cancellationToken) is { } obstacle)
@@ -120,12 +144,20 @@ internal sealed class IdentityPermissions(
             : await deletions.FindObstacleAsync(identity, caller, request.Incoming.Dialect.IsMinio, cancellationToken);
     }
 
-    private ValueTask<QueryError?> FindDenialAsync(VerifiedRequest request, IamStep step, CancellationToken cancellationToken)
+    private ValueTask<QueryError?> FindDenialAsync(
+        VerifiedRequest request,
+        IamStep step,
+        CancellationToken cancellationToken
+    )
     {
         var form = new S3Query([
             new("Action", step.Action, HasValue: true),
             .. step.Parameters.Select(each => new QueryParameter(each.Name, each.Value, HasValue: true)),
         ]);
-        return authorizer.AuthorizeAsync(new QueryRequest(form, request.Caller, request.Incoming), _actions[step.Action], cancellationToken);
+        return authorizer.AuthorizeAsync(
+            new QueryRequest(form, request.Caller, request.Incoming),
+            _actions[step.Action],
+            cancellationToken
+        );
     }
 }

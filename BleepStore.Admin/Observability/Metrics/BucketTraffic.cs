@@ -14,7 +14,11 @@ internal sealed class BucketTraffic : IRequestObserver
     private const int MaxPending = 10_000;
     private const int MaxNameLength = 255;
 
-    private static readonly KeyValuePair<string, object?>[] OtherLabels = [new("bucket", UsageReport.Other), new("account", UsageReport.Other)];
+    private static readonly KeyValuePair<string, object?>[] OtherLabels =
+    [
+        new("bucket", UsageReport.Other),
+        new("account", UsageReport.Other),
+    ];
 
     private readonly ConcurrentDictionary<string, Amounts> _buckets = new(StringComparer.Ordinal);
     private readonly Amounts _other = new();
@@ -25,8 +29,12 @@ internal sealed class BucketTraffic : IRequestObserver
     public BucketTraffic(StoreInstruments instruments, UsageGauges usage)
     {
         _usage = usage;
-        Add("bleepstore_bucket_requests_total", "S3 requests for a bucket on this server.", amounts => amounts.Requests);
-        Add("bleepstore_bucket_received_bytes_total", "Bytes of request bodies for a bucket.", amounts => amounts.Received);
+        Add("bleepstore_bucket_requests_total", "S3 requests for a bucket on this server.", amounts =>
+            amounts.Requests
+        );
+        Add("bleepstore_bucket_received_bytes_total", "Bytes of request bodies for a bucket.", amounts =>
+            amounts.Received
+        );
         Add("bleepstore_bucket_sent_bytes_total", "Bytes of response bodies for a bucket.", amounts => amounts.Sent);
 
         void Add(string name, string description, Func<Amounts, Amount> select) =>
@@ -47,7 +55,9 @@ internal sealed class BucketTraffic : IRequestObserver
     }
 
     private Amounts Admit(string bucket) =>
-        bucket.Length <= MaxNameLength && Interlocked.Increment(ref _count) <= MaxPending ? _buckets.GetOrAdd(bucket, new Amounts()) : _other;
+        bucket.Length <= MaxNameLength && Interlocked.Increment(ref _count) <= MaxPending
+            ? _buckets.GetOrAdd(bucket, new Amounts())
+            : _other;
 
     private List<Measurement<long>> Observe(Func<Amounts, Amount> select)
     {
@@ -56,7 +66,9 @@ internal sealed class BucketTraffic : IRequestObserver
             return [];
         }
 
-        var named = report.Buckets.Where(series => NameOf(series) != UsageReport.Other).ToDictionary(NameOf, StringComparer.Ordinal);
+        var named = report
+            .Buckets.Where(series => NameOf(series) != UsageReport.Other)
+            .ToDictionary(NameOf, StringComparer.Ordinal);
         lock (_scraping)
         {
             foreach (var (bucket, amounts) in _buckets.Where(entry => !named.ContainsKey(entry.Key)))
@@ -70,7 +82,10 @@ internal sealed class BucketTraffic : IRequestObserver
             Volatile.Write(ref _count, _buckets.Count);
             return
             [
-                .. named.Select(entry => new Measurement<long>(select(_buckets.GetOrAdd(entry.Key, _ => new Amounts())).Publish(), entry.Value.Labels)),
+                .. named.Select(entry => new Measurement<long>(
+                    select(_buckets.GetOrAdd(entry.Key, _ => new Amounts())).Publish(),
+                    entry.Value.Labels
+                )),
                 new Measurement<long>(select(_other).Publish(), OtherLabels),
             ];
         }

@@ -52,7 +52,12 @@ internal sealed class AdminOpenApi
 
     private JsonObject DescribeOperation(AdminRoute route)
     {
-        var operation = new JsonObject { ["operationId"] = route.Id, ["summary"] = route.Summary, ["x-role"] = route.Role.ToString().ToLowerInvariant() };
+        var operation = new JsonObject
+        {
+            ["operationId"] = route.Id,
+            ["summary"] = route.Summary,
+            ["x-role"] = route.Role.ToString().ToLowerInvariant(),
+        };
         if (OpenApiNotes.Routes.TryGetValue($"{route.Method} {route.Template}", out var note))
         {
             operation["description"] = note;

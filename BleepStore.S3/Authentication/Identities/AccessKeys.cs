@@ -40,5 +40,6 @@ internal static class AccessKeys
     public static bool IsSecretKey(string text) =>
         text.Length is >= MinSecretLength and <= MaxSecretLength && text.All(c => c is > ' ' and <= '~');
 
-    public static bool IsLabel(string text) => !string.IsNullOrWhiteSpace(text) && text.Length <= 128 && !text.Any(char.IsControl);
+    public static bool IsLabel(string text) =>
+        !string.IsNullOrWhiteSpace(text) && text.Length <= 128 && !text.Any(char.IsControl);
 }

@@ -10,5 +10,7 @@ internal static class DisabledAccounts
         this IMetadataStore metadata,
         string accountId,
         CancellationToken cancellationToken
-    ) => await metadata.FindIdentityAsync(accountId, IdentityKind.AccountRoot, "", cancellationToken) is { IsDisabled: true };
+    ) =>
+        await metadata.FindIdentityAsync(accountId, IdentityKind.AccountRoot, "", cancellationToken)
+            is { IsDisabled: true };
 }

@@ -114,13 +114,27 @@ internal sealed class KeyUsage(IMetadataStore metadata, TimeProvider time)
         {
             await UpdateAsync(SinceProperty, stored, value: null, cancellationToken);
         }
-        else if (stored is null && isTracked && (await metadata.ListCredentialsAsync(after: null, limit: 2, cancellationToken)).Length > 1)
+        else if (
+            stored is null
+            && isTracked
+            && (await metadata.ListCredentialsAsync(after: null, limit: 2, cancellationToken)).Length > 1
+        )
         {
-            await UpdateAsync(SinceProperty, expected: null, metadata.IsShared ? time.GetUtcNow() : _startedAt, cancellationToken);
+            await UpdateAsync(
+                SinceProperty,
+                expected: null,
+                metadata.IsShared ? time.GetUtcNow() : _startedAt,
+                cancellationToken
+            );
         }
     }
 
-    private ValueTask<bool> UpdateAsync(string name, string? expected, DateTimeOffset? value, CancellationToken cancellationToken) =>
+    private ValueTask<bool> UpdateAsync(
+        string name,
+        string? expected,
+        DateTimeOffset? value,
+        CancellationToken cancellationToken
+    ) =>
         metadata.ExecuteAsync(
             new UpdateProperty
             {

@@ -57,7 +57,10 @@ internal sealed class StoreCredentialLookup(
                 record.PrincipalId,
                 cancellationToken
             );
-        var isActive = record.Active && (user is null || external.Admits(user, time)) && await IsOnAsync(record.AccountId, cancellationToken);
+        var isActive =
+            record.Active
+            && (user is null || external.Admits(user, time))
+            && await IsOnAsync(record.AccountId, cancellationToken);
         if (record.RoleSession is not null)
         {
             var disabled = await metadata.FindDisabledGroupAsync(
@@ -150,7 +153,10 @@ internal sealed class StoreCredentialLookup(
             }
         }
 
-        if (!await IsOnAsync(grant.AccountId, cancellationToken) || await metadata.FindDisabledGroupAsync(grant, cancellationToken) is not null)
+        if (
+            !await IsOnAsync(grant.AccountId, cancellationToken)
+            || await metadata.FindDisabledGroupAsync(grant, cancellationToken) is not null
+        )
         {
             return null;
         }

@@ -67,8 +67,8 @@ internal sealed record Credential(
     /// <summary>True for a long-term key that has an expiration.</summary>
     public bool IsExpiringKey { get; init; }
 
-        /// <summary>For the key of an OpenID Connect user, the IAM user that has the key. Its Deny statements apply, and its grants do not.</summary>
-        public string? KeyOwner { get; init; }
+    /// <summary>For the key of an OpenID Connect user, the IAM user that has the key. Its Deny statements apply, and its grants do not.</summary>
+    public string? KeyOwner { get; init; }
 
     /// <summary>True if the secret of <see cref="SourceKey"/> is a well-known default.</summary>
     public bool HasDefaultSecret { get; init; }

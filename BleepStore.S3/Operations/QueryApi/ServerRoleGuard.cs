@@ -22,11 +22,12 @@ internal sealed class ServerRoleGuard(IMetadataStore metadata, ServerRoles roles
 
     /// <summary>Creates the check for the commands of one request. A grant adds a warning to the response.</summary>
     /// <param name="caller">Null for a request that has the root role.</param>
+    /// <param name="response">Null for a request that reports its grants itself.</param>
     /// <param name="reject">Converts a message to the exception of the request's API.</param>
     public CommandCheck CheckFor(
         Caller.Account? caller,
         IncomingRequest incoming,
-        HttpResponse response,
+        HttpResponse? response,
         Func<string, Exception> reject
     )
     {
@@ -45,8 +46,12 @@ internal sealed class ServerRoleGuard(IMetadataStore metadata, ServerRoles roles
                 throw reject(problem);
             }
 
-            // An import makes many grants at once, and lists them in its own report.
-            if (effect.Granted != ServerRole.None && Interlocked.Increment(ref grants) == 1 && !response.HasStarted)
+            // One request can make many grants at once.
+            if (
+                effect.Granted != ServerRole.None
+                && Interlocked.Increment(ref grants) == 1
+                && response is { HasStarted: false }
+            )
             {
                 response.Headers[WarningHeader] = await DescribeGrantAsync(effect, cancellationToken);
             }
@@ -103,13 +108,14 @@ internal sealed class ServerRoleGuard(IMetadataStore metadata, ServerRoles roles
     private async Task<string> DescribeGrantAsync(Effect effect, CancellationToken cancellationToken)
     {
         var target = effect.Target;
-        var keys = target.Kind == IdentityKind.Group
-            ? await metadata
-                .EnumerateIdentitiesAsync(target.AccountId, IdentityKind.User, after: null, cancellationToken)
-                .Where(user => user.Groups.Contains(target.Name))
-                .SelectMany(user => user.AccessKeys.AsEnumerable())
-                .ToListAsync(cancellationToken)
-            : [.. target.AccessKeys];
+        var keys =
+            target.Kind == IdentityKind.Group
+                ? await metadata
+                    .EnumerateIdentitiesAsync(target.AccountId, IdentityKind.User, after: null, cancellationToken)
+                    .Where(user => user.Groups.Contains(target.Name))
+                    .SelectMany(user => user.AccessKeys.AsEnumerable())
+                    .ToListAsync(cancellationToken)
+                : [.. target.AccessKeys];
         var text =
             $"The {IamConventions.NameOf(target.Kind)} {target.Name} gets {ServerRoles.Describe(effect.Granted)}, "
             + "which shows the object names of every account.";
@@ -129,7 +135,10 @@ internal sealed class ServerRoleGuard(IMetadataStore metadata, ServerRoles roles
             case CreateIdentity create:
                 return new Effect(create.Identity) { Granted = RoleHolders.GrantedTo(create.Identity) };
             case ChangeIdentity change when await FindAsync(change.AccountId, change.Kind, change.Name) is { } effect:
-                return effect with { Granted = await FindGrantedAsync(effect.Target, change.Change, cancellationToken) };
+                return effect with
+                {
+                    Granted = await FindGrantedAsync(effect.Target, change.Change, cancellationToken),
+                };
             case ReviseIdentity revise:
                 return await FindRevisionAsync(revise, cancellationToken);
             case RenameIdentity rename:
@@ -151,11 +160,17 @@ internal sealed class ServerRoleGuard(IMetadataStore metadata, ServerRoles roles
         }
 
         async Task<Effect?> FindAsync(string account, IdentityKind kind, string name) =>
-            await metadata.FindIdentityAsync(account, kind, name, cancellationToken) is { } found ? new Effect(found) : null;
+            await metadata.FindIdentityAsync(account, kind, name, cancellationToken) is { } found
+                ? new Effect(found)
+                : null;
 
         async Task<Effect?> FindOwnerAsync(CredentialRecord? key) =>
-            key is { IsAccountRoot: false } && await FindAsync(key.AccountId, IdentityKind.User, key.PrincipalId) is { } owner
-                ? owner with { IsKeyChange = true }
+            key is { IsAccountRoot: false }
+            && await FindAsync(key.AccountId, IdentityKind.User, key.PrincipalId) is { } owner
+                ? owner with
+                {
+                    IsKeyChange = true,
+                }
                 : null;
     }
 

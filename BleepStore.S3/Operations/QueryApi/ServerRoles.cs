@@ -67,7 +67,9 @@ internal sealed class ServerRoles(
         }
 
         var role = Allows(OperateAction) ? ServerRole.Administrator : ServerRole.Viewer;
-        return caller.Session is { Kind: SessionKind.Role } session && session.ServerRole < role ? session.ServerRole : role;
+        return caller.Session is { Kind: SessionKind.Role } session && session.ServerRole < role
+            ? session.ServerRole
+            : role;
 
         bool Allows(string name)
         {

@@ -46,7 +46,9 @@ public sealed class KeyManagementTests
         time.Advance(TimeSpan.FromSeconds(30));
         (await session.StsAsync("GetCallerIdentity")).Ok();
 
-        (await RunAsync(server, "user list"))["users"]![0]!["last_used"]!.GetValue<DateTimeOffset>().ShouldBe(time.GetUtcNow());
+        (await RunAsync(server, "user list"))["users"]![0]!["last_used"]!
+            .GetValue<DateTimeOffset>()
+            .ShouldBe(time.GetUtcNow());
         await usage.SaveAsync(Token);
         (await new KeyUsage(metadata, time).FindAsync(key, Token)).LastUsed.ShouldBe(first);
     }
@@ -65,7 +67,8 @@ public sealed class KeyManagementTests
 
         await using var second = await TestServer.StartAsync(Configure);
 
-        (await new QueryClient(second).IamAsync("GetAccessKeyLastUsed", ("AccessKeyId", accessKey)))["LastUsedDate"].ShouldNotBeNull();
+        (await new QueryClient(second).IamAsync("GetAccessKeyLastUsed", ("AccessKeyId", accessKey)))["LastUsedDate"]
+            .ShouldNotBeNull();
 
         void Configure(TestServerOptions options)
         {
@@ -82,7 +85,10 @@ public sealed class KeyManagementTests
         var metadata = server.Services.GetRequiredService<IMetadataStore>();
         var later = new FakeTimeProvider(TimeProvider.System.GetUtcNow().AddDays(1));
 
-        var activity = await new KeyUsage(metadata, later).FindAsync((await metadata.FindCredentialAsync(ann.AccessKey, Token))!, Token);
+        var activity = await new KeyUsage(metadata, later).FindAsync(
+            (await metadata.FindCredentialAsync(ann.AccessKey, Token))!,
+            Token
+        );
 
         activity.ShouldBe(new KeyActivity(UnusedSince: later.GetUtcNow()));
     }

@@ -75,10 +75,17 @@ public sealed class RoleHolderTests(TeamSite site) : IClassFixture<TeamSite>
         var names = await CreateHoldersAsync(Administrator);
         var caller = await site.CreateUserAsync(Viewer);
         var encrypt = await new PayloadCipher().CreateEncryptorAsync(
-            new Client(new Tenant("account"), "user"), caller.Secret, TestContext.Current.CancellationToken);
+            new Client(new Tenant("account"), "user"),
+            caller.Secret,
+            TestContext.Current.CancellationToken
+        );
         var mc = new SignedClient(site.Server.Endpoint, caller.AccessKey, caller.Secret);
 
-        var response = await mc.SendAsync(method, "/minio/admin/v3/" + Fill(call, names), encrypt(Encoding.UTF8.GetBytes(Fill(body, names))));
+        var response = await mc.SendAsync(
+            method,
+            "/minio/admin/v3/" + Fill(call, names),
+            encrypt(Encoding.UTF8.GetBytes(Fill(body, names)))
+        );
 
         Encoding.UTF8.GetString(response.Body).ShouldContain("affects a holder");
     }
@@ -86,10 +93,15 @@ public sealed class RoleHolderTests(TeamSite site) : IClassFixture<TeamSite>
     [Fact]
     public async Task A_narrowed_holder_rotates_its_own_keys_but_cannot_lift_its_Deny()
     {
-        var ann = await site.CreateUserAsync(Administrator, Everything + ",{'Effect':'Deny','Action':'admin:OperateServer','Resource':'*'}");
+        var ann = await site.CreateUserAsync(
+            Administrator,
+            Everything + ",{'Effect':'Deny','Action':'admin:OperateServer','Resource':'*'}"
+        );
 
         (await ann.Client.IamAsync("CreateAccessKey")).Ok();
-        (await ann.Client.IamAsync("DeleteUserPolicy", ("UserName", ann.Name), ("PolicyName", "own"))).Status.ShouldBe(403);
+        (await ann.Client.IamAsync("DeleteUserPolicy", ("UserName", ann.Name), ("PolicyName", "own"))).Status.ShouldBe(
+            403
+        );
     }
 
     [Fact]
@@ -112,7 +124,9 @@ public sealed class RoleHolderTests(TeamSite site) : IClassFixture<TeamSite>
         if (words is ["mc", var method, var call, .. var body])
         {
             var mc = new SignedClient(site.Server.Endpoint, caller.AccessKey, caller.Secret);
-            return (await mc.SendAsync(method, "/minio/admin/v3/" + call, Encoding.UTF8.GetBytes(string.Concat(body)))).Status;
+            return (
+                await mc.SendAsync(method, "/minio/admin/v3/" + call, Encoding.UTF8.GetBytes(string.Concat(body)))
+            ).Status;
         }
 
         var parameters = words[1..].Select(word => word.Split('=', 2)).Select(pair => (pair[0], pair[1]));
@@ -131,8 +145,17 @@ public sealed class RoleHolderTests(TeamSite site) : IClassFixture<TeamSite>
             (await site.Root.IamAsync("AddUserToGroup", ("GroupName", name), ("UserName", user.Name))).Ok();
         }
 
-        var policy = (await site.Root.IamAsync("CreatePolicy", ("PolicyName", team), ("PolicyDocument", QueryClient.Policy("Deny", "s3:*")))).Ok()["Arn"]!;
-        await site.Iam.CreateRoleAsync("{'Effect':'Allow','Principal':{'AWS':'*'},'Action':'sts:AssumeRole'}", name: role);
+        var policy = (
+            await site.Root.IamAsync(
+                "CreatePolicy",
+                ("PolicyName", team),
+                ("PolicyDocument", QueryClient.Policy("Deny", "s3:*"))
+            )
+        ).Ok()["Arn"]!;
+        await site.Iam.CreateRoleAsync(
+            "{'Effect':'Allow','Principal':{'AWS':'*'},'Action':'sts:AssumeRole'}",
+            name: role
+        );
         await site.AttachAsync("Group", team, policy);
         await site.AttachAsync("Group", group, held);
         await site.AttachAsync("Role", role, held);

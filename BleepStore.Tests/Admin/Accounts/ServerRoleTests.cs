@@ -37,14 +37,22 @@ public sealed class ServerRoleTests(TeamSite site) : IClassFixture<TeamSite>
         open.ShouldAllBe(route => route.Role != ServerRole.None);
         open.Where(route => route.IsChange).ShouldAllBe(route => route.Role == ServerRole.Administrator);
         string.Join('\n', open.Select(route => route.Name))
-            .ShouldNotMatch("users|groups|credentials|accounts|root-key|config/|site/|claim|rewind|import|snapshot|restart-check");
+            .ShouldNotMatch(
+                "users|groups|credentials|accounts|root-key|config/|site/|claim|rewind|import|snapshot|restart-check"
+            );
     }
 
     [Theory]
     [InlineData("{'Effect':'Deny','Action':'admin:OperateServer','Resource':'*'}", "viewer")]
     [InlineData("{'Effect':'Deny','Action':'admin:*','Resource':'*'}", "none")]
-    [InlineData("{'Effect':'Deny','Action':'*','Resource':'*','Condition':{'Bool':{'aws:SecureTransport':'false'}}}", "none")]
-    [InlineData("{'Effect':'Deny','Action':'*','Resource':'*','Condition':{'Bool':{'aws:SecureTransport':'true'}}}", "administrator")]
+    [InlineData(
+        "{'Effect':'Deny','Action':'*','Resource':'*','Condition':{'Bool':{'aws:SecureTransport':'false'}}}",
+        "none"
+    )]
+    [InlineData(
+        "{'Effect':'Deny','Action':'*','Resource':'*','Condition':{'Bool':{'aws:SecureTransport':'true'}}}",
+        "administrator"
+    )]
     public async Task A_Deny_narrows_a_role(string statement, string expected) =>
         (await site.RoleOfAsync(await site.CreateUserAsync(Administrator, statement))).ShouldBe(expected);
 
@@ -60,7 +68,10 @@ public sealed class ServerRoleTests(TeamSite site) : IClassFixture<TeamSite>
     [Fact]
     public async Task A_role_grants_no_S3_or_IAM_permission_and_the_audit_log_names_its_holder()
     {
-        var ann = await site.CreateUserAsync(Administrator, "{'Effect':'Allow','Action':'sts:TagSession','Resource':'*'}");
+        var ann = await site.CreateUserAsync(
+            Administrator,
+            "{'Effect':'Allow','Action':'sts:TagSession','Resource':'*'}"
+        );
         var mc = new SignedClient(site.Server.Endpoint, ann.AccessKey, ann.Secret);
 
         (await ann.Client.S3Async("PUT", "/by-ann")).Status.ShouldBe(403);
@@ -68,7 +79,9 @@ public sealed class ServerRoleTests(TeamSite site) : IClassFixture<TeamSite>
         (await mc.IsAllowedAsync("GET", "/minio/admin/v3/groups")).ShouldBeFalse();
         (await mc.IsAllowedAsync("GET", "/minio/admin/v3/info")).ShouldBeTrue();
         (await site.AdminAsync(ann, "DELETE", "/admin/scrub")).Status.ShouldBe(200);
-        site.Server.Log.Lines.ShouldContain(line => line.Contains("DELETE /admin/scrub") && line.Contains("user/" + ann.Name));
+        site.Server.Log.Lines.ShouldContain(line =>
+            line.Contains("DELETE /admin/scrub") && line.Contains("user/" + ann.Name)
+        );
     }
 
     [Theory]
@@ -100,7 +113,11 @@ public sealed class ServerRoleTests(TeamSite site) : IClassFixture<TeamSite>
     {
         await new QueryClient(site.Server, "tenant", "tenant-secret").CreateUserWithKeyAsync("bob");
 
-        var (status, text) = await site.AdminAsync(site.RootUser, "PUT", "/admin/users/bob/attachments?account=tenant&arn=BleepStoreViewer");
+        var (status, text) = await site.AdminAsync(
+            site.RootUser,
+            "PUT",
+            "/admin/users/bob/attachments?account=tenant&arn=BleepStoreViewer"
+        );
 
         status.ShouldBe(409);
         text.ShouldContain("root account");
@@ -111,7 +128,11 @@ public sealed class ServerRoleTests(TeamSite site) : IClassFixture<TeamSite>
     {
         var ann = await site.CreateUserAsync(role: null);
 
-        var response = await SendAsync(site.RootUser, "PUT", $"/admin/users/{ann.Name}/attachments?arn=BleepStoreViewer");
+        var response = await SendAsync(
+            site.RootUser,
+            "PUT",
+            $"/admin/users/{ann.Name}/attachments?arn=BleepStoreViewer"
+        );
 
         response.Warning.ShouldContain(ann.AccessKey);
         response.Warning.ShouldContain("object names of every account");
@@ -120,7 +141,9 @@ public sealed class ServerRoleTests(TeamSite site) : IClassFixture<TeamSite>
     [Theory]
     [InlineData("*")]
     [InlineData("arn:aws:iam::ACCOUNT:root")]
-    public async Task A_role_that_names_nobody_admits_only_holders_and_its_earlier_sessions_gain_nothing(string principal)
+    public async Task A_role_that_names_nobody_admits_only_holders_and_its_earlier_sessions_gain_nothing(
+        string principal
+    )
     {
         var arn = await CreateRoleAsync(principal.Replace("ACCOUNT", await site.Iam.GetAccountAsync()));
         var stranger = await site.CreateUserAsync(Viewer);
@@ -149,7 +172,13 @@ public sealed class ServerRoleTests(TeamSite site) : IClassFixture<TeamSite>
         (await site.RoleOfAsync(await AssumeAsync(link, second))).ShouldBe("administrator");
         (await AssumeAsync(earlier, second)).Status.ShouldBe(403);
         (await stranger.IamAsync("CreateAccessKey", ("UserName", ann.Name))).Status.ShouldBe(403);
-        (await stranger.IamAsync("UpdateAssumeRolePolicy", ("RoleName", first.Split('/')[^1]), ("PolicyDocument", QueryClient.Trust("*")))).Status.ShouldBe(403);
+        (
+            await stranger.IamAsync(
+                "UpdateAssumeRolePolicy",
+                ("RoleName", first.Split('/')[^1]),
+                ("PolicyDocument", QueryClient.Trust("*"))
+            )
+        ).Status.ShouldBe(403);
     }
 
     [Fact]
@@ -157,7 +186,9 @@ public sealed class ServerRoleTests(TeamSite site) : IClassFixture<TeamSite>
     {
         await using var provider = await TestProvider.StartAsync();
         (string, string)[] registration = [("Url", provider.Url), ("ClientIDList.member.1", TestProvider.ClientId)];
-        var arn = (await site.Root.IamAsync("CreateOpenIDConnectProvider", registration)).Ok()["OpenIDConnectProviderArn"]!;
+        var arn = (await site.Root.IamAsync("CreateOpenIDConnectProvider", registration)).Ok()[
+            "OpenIDConnectProviderArn"
+        ]!;
         var role = await site.Iam.CreateRoleAsync(
             $"{{'Effect':'Allow','Principal':{{'Federated':'{arn}'}},'Action':'sts:AssumeRoleWithWebIdentity'}}"
         );
@@ -165,10 +196,20 @@ public sealed class ServerRoleTests(TeamSite site) : IClassFixture<TeamSite>
         var stranger = (await site.CreateUserAsync(role: null)).Client;
 
         var session = await site.Root.StsAsync(
-            "AssumeRoleWithWebIdentity", ("RoleArn", role), ("RoleSessionName", "ann"), ("WebIdentityToken", provider.Token()));
+            "AssumeRoleWithWebIdentity",
+            ("RoleArn", role),
+            ("RoleSessionName", "ann"),
+            ("WebIdentityToken", provider.Token())
+        );
 
         (await site.RoleOfAsync(session)).ShouldBe("viewer");
-        (await stranger.IamAsync("AddClientIDToOpenIDConnectProvider", ("OpenIDConnectProviderArn", arn), ("ClientID", "mine"))).Status.ShouldBe(403);
+        (
+            await stranger.IamAsync(
+                "AddClientIDToOpenIDConnectProvider",
+                ("OpenIDConnectProviderArn", arn),
+                ("ClientID", "mine")
+            )
+        ).Status.ShouldBe(403);
         (await site.Root.IamAsync("DeleteOpenIDConnectProvider", ("OpenIDConnectProviderArn", arn))).Ok();
         (await stranger.IamAsync("CreateOpenIDConnectProvider", registration)).Status.ShouldBe(403);
     }
@@ -178,7 +219,11 @@ public sealed class ServerRoleTests(TeamSite site) : IClassFixture<TeamSite>
     [InlineData(Viewer, "consoleAdmin", "none")]
     [InlineData(Viewer, "diagnostics", "viewer")]
     [InlineData(Administrator, "consoleAdmin", "administrator")]
-    public async Task A_policy_of_MinIO_brings_and_takes_the_role_that_the_caller_has(string? own, string policy, string expected)
+    public async Task A_policy_of_MinIO_brings_and_takes_the_role_that_the_caller_has(
+        string? own,
+        string policy,
+        string expected
+    )
     {
         var caller = await site.CreateUserAsync(own);
         var ann = await site.CreateUserAsync(role: null, OnlyS3);
@@ -222,13 +267,22 @@ public sealed class ServerRoleTests(TeamSite site) : IClassFixture<TeamSite>
 
     // A misplaced dry run is rejected after the role is checked, so no route changes anything.
     private async Task<int> StatusOfAsync(TestIamUser user, BleepStore.Admin.Routes.AdminRoute route) =>
-        (await SendAsync(user, route.Method, route.Path.Replace("{}", "missing") + (route.IsChange ? "?dry_run=true" : ""))).Status;
+        (
+            await SendAsync(
+                user,
+                route.Method,
+                route.Path.Replace("{}", "missing") + (route.IsChange ? "?dry_run=true" : "")
+            )
+        ).Status;
 
     /// <summary>Reads only the headers, because a stream does not end.</summary>
     private async Task<(int Status, string Warning)> SendAsync(TestIamUser user, string method, string target)
     {
         var request = new TestRequest(method, target, site.Server.AdminEndpoint!.Authority);
-        new TestSigner(user.AccessKey, user.Secret, site.Server.Region).SignHeader(request, TimeProvider.System.GetUtcNow());
+        new TestSigner(user.AccessKey, user.Secret, site.Server.Region).SignHeader(
+            request,
+            TimeProvider.System.GetUtcNow()
+        );
         using var message = new HttpRequestMessage(new HttpMethod(method), target);
         foreach (var (name, value) in request.Headers)
         {
@@ -236,7 +290,11 @@ public sealed class ServerRoleTests(TeamSite site) : IClassFixture<TeamSite>
         }
 
         using var http = site.Server.CreateAdminClient();
-        using var response = await http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, TestContext.Current.CancellationToken);
+        using var response = await http.SendAsync(
+            message,
+            HttpCompletionOption.ResponseHeadersRead,
+            TestContext.Current.CancellationToken
+        );
         var warnings = response.Headers.TryGetValues("x-bleepstore-warning", out var values) ? values : [];
         return ((int)response.StatusCode, string.Concat(warnings));
     }

@@ -62,7 +62,12 @@ public sealed class TeamSite : IAsyncLifetime
     internal async Task AttachAsync(string kind, string name, string arn) =>
         (await Root.IamAsync($"Attach{kind}Policy", ($"{kind}Name", name), ("PolicyArn", arn))).Ok();
 
-    internal async Task<(int Status, string Text)> AdminAsync(TestIamUser user, string method, string target, string body = "")
+    internal async Task<(int Status, string Text)> AdminAsync(
+        TestIamUser user,
+        string method,
+        string target,
+        string body = ""
+    )
     {
         var client = new SignedClient(Server.AdminEndpoint!, user.AccessKey, user.Secret);
         var response = await client.SendAsync(method, target, Encoding.UTF8.GetBytes(body));

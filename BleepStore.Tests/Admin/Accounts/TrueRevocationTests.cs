@@ -13,8 +13,16 @@ public sealed class TrueRevocationTests(TeamSite site) : IClassFixture<TeamSite>
     {
         var tenant = new QueryClient(site.Server, "tenant", "tenant-secret");
         var (key, secret) = await tenant.CreateUserWithKeyAsync("app");
-        var role = (await tenant.IamAsync("CreateRole", ("RoleName", "guest"), ("AssumeRolePolicyDocument", QueryClient.Trust("*")))).Ok()["Arn"]!;
-        var guest = site.Iam.ClientOf(await site.Root.StsAsync("AssumeRole", ("RoleArn", role), ("RoleSessionName", "test")));
+        var role = (
+            await tenant.IamAsync(
+                "CreateRole",
+                ("RoleName", "guest"),
+                ("AssumeRolePolicyDocument", QueryClient.Trust("*"))
+            )
+        ).Ok()["Arn"]!;
+        var guest = site.Iam.ClientOf(
+            await site.Root.StsAsync("AssumeRole", ("RoleArn", role), ("RoleSessionName", "test"))
+        );
         QueryClient[] callers = [tenant, new(site.Server, key, secret), guest];
 
         foreach (var (active, status) in new[] { ("false", 403), ("true", 200) })
@@ -37,13 +45,22 @@ public sealed class TrueRevocationTests(TeamSite site) : IClassFixture<TeamSite>
         await using var provider = await TestProvider.StartAsync();
         await using var server = await TestServer.StartAsync(options => options.Set("auth.oidc.key_roles", "staff"));
         var iam = new TestIam(server);
-        var registered = await iam.Root.IamAsync("CreateOpenIDConnectProvider", ("Url", provider.Url), ("ClientIDList.member.1", TestProvider.ClientId));
+        var registered = await iam.Root.IamAsync(
+            "CreateOpenIDConnectProvider",
+            ("Url", provider.Url),
+            ("ClientIDList.member.1", TestProvider.ClientId)
+        );
         var role = await iam.CreateRoleAsync(
             $"{{'Effect':'Allow','Principal':{{'Federated':'{registered.Ok()["OpenIDConnectProviderArn"]}'}},'Action':'sts:AssumeRoleWithWebIdentity'}}",
             "{'Effect':'Allow','Action':'s3:ListAllMyBuckets','Resource':'*'}",
             "staff"
         );
-        var session = await iam.Root.StsAsync("AssumeRoleWithWebIdentity", ("RoleArn", role), ("RoleSessionName", "ann"), ("WebIdentityToken", provider.Token()));
+        var session = await iam.Root.StsAsync(
+            "AssumeRoleWithWebIdentity",
+            ("RoleArn", role),
+            ("RoleSessionName", "ann"),
+            ("WebIdentityToken", provider.Token())
+        );
         var created = (await iam.ClientOf(session).IamAsync("CreateAccessKey")).Ok();
         var key = new QueryClient(server, created["AccessKeyId"]!, created["SecretAccessKey"]!);
 
@@ -54,7 +71,14 @@ public sealed class TrueRevocationTests(TeamSite site) : IClassFixture<TeamSite>
         (await key.S3Async("GET", "/")).Status.ShouldBe(403);
 
         async Task PutAsync(string effect) =>
-            (await iam.Root.IamAsync("PutUserPolicy", ("UserName", created["UserName"]!), ("PolicyName", "p"), ("PolicyDocument", QueryClient.Policy(effect, "*")))).Ok();
+            (
+                await iam.Root.IamAsync(
+                    "PutUserPolicy",
+                    ("UserName", created["UserName"]!),
+                    ("PolicyName", "p"),
+                    ("PolicyDocument", QueryClient.Policy(effect, "*"))
+                )
+            ).Ok();
     }
 
     [Theory]
@@ -64,7 +88,10 @@ public sealed class TrueRevocationTests(TeamSite site) : IClassFixture<TeamSite>
     public async Task The_console_plans_no_deletion_that_has_a_denied_step(string action)
     {
         var ann = await site.CreateUserAsync(role: null);
-        var helpdesk = await site.CreateUserAsync(role: null, $"{TeamSite.Everything},{{'Effect':'Deny','Action':'{action}','Resource':'*'}}");
+        var helpdesk = await site.CreateUserAsync(
+            role: null,
+            $"{TeamSite.Everything},{{'Effect':'Deny','Action':'{action}','Resource':'*'}}"
+        );
 
         var plan = await PlanAsync(helpdesk, "user", ann.Name);
 
@@ -79,9 +106,13 @@ public sealed class TrueRevocationTests(TeamSite site) : IClassFixture<TeamSite>
 
         var plan = await PlanAsync(site.RootUser, "user", ann.Name);
 
-        plan["steps"]!.AsArray().Select(step => step!["action"]!.ToString())
+        plan["steps"]!
+            .AsArray()
+            .Select(step => step!["action"]!.ToString())
             .ShouldBe(["DeleteAccessKey", "DeleteUserPolicy", "DetachUserPolicy", "DeleteUser"]);
-        (await PlanAsync(await site.CreateUserAsync(role: null), "user", ann.Name))["obstacle"]!.ToString().ShouldContain("BleepStoreViewer");
+        (await PlanAsync(await site.CreateUserAsync(role: null), "user", ann.Name))["obstacle"]!
+            .ToString()
+            .ShouldContain("BleepStoreViewer");
     }
 
     [Fact]
@@ -91,9 +122,18 @@ public sealed class TrueRevocationTests(TeamSite site) : IClassFixture<TeamSite>
         var group = ("GroupName", TestIam.NewName("blocked"));
         (await site.Root.IamAsync("CreateGroup", group)).Ok();
         (await site.Root.IamAsync("AddUserToGroup", group, ("UserName", ann.Name))).Ok();
-        (await site.Root.IamAsync("PutGroupPolicy", group, ("PolicyName", "p"), ("PolicyDocument", QueryClient.Policy("Deny", "s3:*")))).Ok();
+        (
+            await site.Root.IamAsync(
+                "PutGroupPolicy",
+                group,
+                ("PolicyName", "p"),
+                ("PolicyDocument", QueryClient.Policy("Deny", "s3:*"))
+            )
+        ).Ok();
 
-        (await site.AdminAsync(site.RootUser, "DELETE", $"/admin/groups/{group.Item2}?force=true")).Status.ShouldBe(409);
+        (await site.AdminAsync(site.RootUser, "DELETE", $"/admin/groups/{group.Item2}?force=true")).Status.ShouldBe(
+            409
+        );
 
         (await PlanAsync(site.RootUser, "group", group.Item2))["obstacle"]!.ToString().ShouldContain("denies access");
         (await ann.Client.S3Async("GET", "/")).Status.ShouldBe(403);
@@ -102,10 +142,18 @@ public sealed class TrueRevocationTests(TeamSite site) : IClassFixture<TeamSite>
     [Theory]
     [InlineData("s3:CreateBucket", "team-*", "", "CreateBucket")]
     [InlineData("s3:PutObject", "BUCKET/*.txt", "?bucket=BUCKET&prefix=", "PutObject")]
-    public async Task The_console_offers_what_is_allowed_for_some_names(string action, string resource, string query, string operation)
+    public async Task The_console_offers_what_is_allowed_for_some_names(
+        string action,
+        string resource,
+        string query,
+        string operation
+    )
     {
         var bucket = await site.Iam.CreateBucketAsync();
-        var ann = await site.CreateUserAsync(role: null, $"{{'Effect':'Allow','Action':'{action}','Resource':'~{resource.Replace("BUCKET", bucket)}'}}");
+        var ann = await site.CreateUserAsync(
+            role: null,
+            $"{{'Effect':'Allow','Action':'{action}','Resource':'~{resource.Replace("BUCKET", bucket)}'}}"
+        );
 
         var (_, text) = await site.AdminAsync(ann, "GET", "/console/rights" + query.Replace("BUCKET", bucket));
 
@@ -113,8 +161,19 @@ public sealed class TrueRevocationTests(TeamSite site) : IClassFixture<TeamSite>
     }
 
     private async Task<int> SetActiveAsync(string account, string active) =>
-        (await site.AdminAsync(site.RootUser, "PUT", $"/admin/accounts/{account}/status", $$"""{"active":{{active}}}""")).Status;
+        (
+            await site.AdminAsync(
+                site.RootUser,
+                "PUT",
+                $"/admin/accounts/{account}/status",
+                $$"""{"active":{{active}}}"""
+            )
+        ).Status;
 
     private async Task<JsonNode> PlanAsync(TestIamUser caller, string kind, string name) =>
-        JsonNode.Parse((await site.AdminAsync(caller, "GET", $"/console/identity-rights?deletion=true&kind={kind}&name={name}")).Text)!;
+        JsonNode.Parse(
+            (
+                await site.AdminAsync(caller, "GET", $"/console/identity-rights?deletion=true&kind={kind}&name={name}")
+            ).Text
+        )!;
 }

@@ -68,7 +68,10 @@ public sealed class AdminContractTests(AdminSite site) : IClassFixture<AdminSite
         var rows = site
             .Routes.OrderBy(route => route.Template, StringComparer.Ordinal)
             .Select(route =>
-                (FindHeading(route), new[] { $"`{route.Method} {route.Template}`", route.Summary.TrimEnd('.'), route.Role.ToString() })
+                (
+                    FindHeading(route),
+                    new[] { $"`{route.Method} {route.Template}`", route.Summary.TrimEnd('.'), route.Role.ToString() }
+                )
             );
 
         GeneratedTables.ShouldMatch("admin-api.md", rows);

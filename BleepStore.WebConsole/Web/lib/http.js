@@ -1,4 +1,5 @@
 // HTTP requests with UTF-8 headers. Uses XMLHttpRequest because fetch does not report upload progress.
+import { say } from './notices.js';
 import { parse, text as textOf } from './xml.js';
 
 export class RequestError extends Error {
@@ -104,7 +105,9 @@ export function uncheckedRequest({ method, url, headers, body, progress, signal,
         text = isXml ? undefined : xhr.responseText;
       const json = text && /json/.test(xhr.getResponseHeader('Content-Type')) ? parsed(text) : undefined;
       if (xhr.status >= 200 && xhr.status < 300 && xml?.documentElement?.tagName !== 'Error') {
-        resolve({ status: xhr.status, xml, json, text, headers: headersOf(xhr) });
+        const received = headersOf(xhr);
+        if (received['x-bleepstore-warning']) say(received['x-bleepstore-warning'], ['OK', () => {}]);
+        resolve({ status: xhr.status, xml, json, text, headers: received });
       } else if (!xml && !json && xhr.getResponseHeader('x-amz-error-code')) {
         reject(new RequestError(xhr.status, xhr.getResponseHeader('x-amz-error-code'), text));
       } else {

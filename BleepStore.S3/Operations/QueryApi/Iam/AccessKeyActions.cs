@@ -57,7 +57,10 @@ internal sealed class AccessKeyActions(
         xml.Element("Status", key.Active ? "Active" : "Inactive");
         xml.Time("CreateDate", key.CreatedAt);
         xml.Optional("Label", key.Name);
-        xml.Optional("RoleName", key.RoleSession is { } session ? SessionTokens.ParseDescription(session).Principal : null);
+        xml.Optional(
+            "RoleName",
+            key.RoleSession is { } session ? SessionTokens.ParseDescription(session).Principal : null
+        );
         if (key.ExpiresAt is { } expiry)
         {
             xml.Time("Expiration", expiry);
@@ -206,7 +209,10 @@ internal sealed class AccessKeyActions(
     private async ValueTask<QueryResponse> GetLastUseAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var accessKey = GetKeyId(request);
-        if (await metadata.FindCredentialAsync(accessKey, cancellationToken) is not { } key || key.AccountId != request.AccountId)
+        if (
+            await metadata.FindCredentialAsync(accessKey, cancellationToken) is not { } key
+            || key.AccountId != request.AccountId
+        )
         {
             return NoSuchKey(accessKey);
         }

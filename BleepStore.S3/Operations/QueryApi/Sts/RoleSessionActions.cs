@@ -114,7 +114,8 @@ internal sealed class RoleSessionActions(
         }
 
         var policyRequest = authorizer.CreatePolicyRequest(request, AssumeRole, IdentityArn.Of(role));
-        return RoleHolders.KeepNamed(RoleSessions.FindTrustPolicy(role)!).Evaluate(policyRequest) == PolicyDecision.Allow;
+        return RoleHolders.KeepNamed(RoleSessions.FindTrustPolicy(role)!).Evaluate(policyRequest)
+            == PolicyDecision.Allow;
     }
 
     // Normally, both the role's trust policy and the caller's policies must allow the action. The trust policy alone is sufficient if it

@@ -161,7 +161,10 @@ internal sealed partial class WebIdentityActions(
         }
 
         var assume = new PolicyRequest(Assume, IdentityArn.Of(role), caller, keys);
-        if (options.ServerRole != ServerRole.None && RoleHolders.KeepNamed(trust!).Evaluate(assume) != PolicyDecision.Allow)
+        if (
+            options.ServerRole != ServerRole.None
+            && RoleHolders.KeepNamed(trust!).Evaluate(assume) != PolicyDecision.Allow
+        )
         {
             return RoleSessions.DescribeUnnamed(role, options.ServerRole);
         }
