@@ -108,7 +108,7 @@ internal sealed class ConsolePermissions(
         }
 
         var prefix = request.Query["prefix"];
-        await AddScopedAsync(allowed, request, bucket, prefix, cancellationToken);
+        await AddScopedAsync(allowed, request, record, prefix, cancellationToken);
         var listable =
             record is null || prefix is null
                 ? null
@@ -194,11 +194,12 @@ internal sealed class ConsolePermissions(
     private async Task AddScopedAsync(
         HashSet<string> allowed,
         VerifiedRequest request,
-        string? bucket,
+        BucketRecord? record,
         string? prefix,
         CancellationToken cancellationToken
     )
     {
+        var bucket = record?.Name;
         var definition = CreateBucket.Definition;
         var folder = "";
         if (bucket is not null)
@@ -214,7 +215,10 @@ internal sealed class ConsolePermissions(
                 bucket ?? name,
                 bucket is null ? null : prefix + name
             );
-            if (!allowed.Contains(definition.Name) && await IsAllowedAsync(sample, definition, cancellationToken))
+            if (
+                !allowed.Contains(definition.Name)
+                && await IsAllowedAsync(sample, definition, record, cancellationToken)
+            )
             {
                 allowed.Add(definition.Name);
             }
