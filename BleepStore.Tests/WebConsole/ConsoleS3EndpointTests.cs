@@ -115,7 +115,7 @@ public sealed class ConsoleS3EndpointTests
     )
     {
         await using var server = await StartAsync("text/html", options =>
-            options.Set("console.url", "https://console.example.com").Set("auth.secret_key", "not-the-default-secret")
+            options.Set("console.url", "https://console.example.com")
         );
         var page = new TestRequest("GET", "/console/", host.Split(':')[0]);
         var cookie = (await RawClient.SendAsync(server.AdminEndpoint!, page.ToBytes(), Token)).Header("Set-Cookie");
@@ -131,7 +131,12 @@ public sealed class ConsoleS3EndpointTests
 
     private static async Task<TestServer> StartAsync(string contentType, Action<TestServerOptions>? configure = null)
     {
-        var server = await TestServer.StartAsync(configure);
+        var server = await TestServer.StartAsync(options =>
+        {
+            // The default secret is rejected under a public host name.
+            options.Set("auth.secret_key", "not-the-default-secret");
+            configure?.Invoke(options);
+        });
         await server.Client.PutBucketAsync("photos", Token);
         await server.Client.PutObjectAsync(
             new PutObjectRequest

@@ -54,13 +54,14 @@ internal static class IdentityConflicts
 
     private static IEnumerable<Value> ListValues(DeclaredIdentity declared, string rootNumber)
     {
+        var document = declared.Document is null ? null : Declaration.Expand(declared.Document, rootNumber);
+        var documentSetting = declared.Kind == IdentityKind.Role ? "trust_policy" : "document";
+
         // A restart keeps the settings whose declared value is null.
         Value[] values =
         [
-            new(
-                declared.Kind == IdentityKind.Role ? "trust_policy" : "document",
-                declared.Document is null ? null : Declaration.Expand(declared.Document, rootNumber),
-                record => record.Document is null ? null : PrincipalBinding.WithoutIds(record.Document)
+            new(documentSetting, document, record =>
+                record.Document is null ? null : PrincipalBinding.WithoutIds(record.Document)
             ),
             new("path", declared.Path, record => record.Path),
             new("description", declared.Description, record => record.Description ?? ""),

@@ -274,6 +274,12 @@ internal static class StoredRecords
             "The next apply of each file records it again. Until then, only a full prune removes its entries.",
             "DeclaredFileLedger Prefix"
         ),
+        new(
+            "leading-slash/",
+            StoreMoves.None,
+            "It protects the repetition of a recent delete, and refers to bucket IDs.",
+            "LeadingSlash PropertyOf"
+        ),
         new("declaration.rollout", StoreMoves.None, OfDatabase, "DeclarationRollout Property"),
         new("cluster/members", StoreMoves.None, OfDatabase, "MemberTable Property"),
         new(
