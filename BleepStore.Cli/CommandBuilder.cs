@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using BleepStore.Cli.Connection;
+using BleepStore.Cli.Printing;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Provisioning.Store;
@@ -186,6 +187,16 @@ internal sealed class CommandBuilder(
 
         await errors.WriteAsync($"{question} [y/N] ");
         return readAnswer()?.Trim().ToUpperInvariant() is "Y" or "YES";
+    }
+
+    /// <summary>Asks for a line that the terminal must not show. Requires <see cref="IsInteractive"/>.</summary>
+    public string? AskSecret(string question)
+    {
+        errors.Write(question);
+        errors.Flush();
+        var answer = errors is TerminalWriter { IsStandardError: true } ? HiddenInput.ReadLine() : readAnswer!();
+        errors.WriteLine();
+        return answer;
     }
 
     /// <summary>Prints a command's result, unless it is empty, and returns the success exit code.</summary>

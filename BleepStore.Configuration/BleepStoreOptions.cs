@@ -29,6 +29,9 @@ internal sealed record BleepStoreOptions
     /// <summary>The full path of the configuration file, or null if there is none.</summary>
     public string? ConfigurationFile { get; init; }
 
+    /// <summary>The full paths of the files that settings name, such as secrets, certificates and policies, except the root key.</summary>
+    public ImmutableArray<string> NamedFiles { get; init; } = [];
+
     /// <summary>True if the configuration or a file that it names came from a pipe, which cannot be read again.</summary>
     public bool IsFromPipe { get; init; }
 

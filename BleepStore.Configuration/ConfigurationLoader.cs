@@ -236,10 +236,26 @@ internal static class ConfigurationLoader
                 Effective = settings.Effective,
                 PolicyOrigins = settings.Policies.Origins,
                 Secrets = settings.Secrets,
+                NamedFiles = ListNamedFiles(settings),
                 Warnings = warnings,
                 KeyWarnings = settings.Warnings,
                 UndeclaredAccounts = undeclared,
             }
             : throw new ConfigurationException([.. errors, .. warnings]) { MissingSettings = settings.MissingSettings };
+    }
+
+    private static ImmutableArray<string> ListNamedFiles(SettingReader settings)
+    {
+        var paths = settings
+            .Effective.Where(setting => IsPath(setting.Key))
+            .Select(setting => setting.Value)
+            .Concat(settings.Secrets.Paths)
+            .Concat(settings.Documents)
+            .Where(path => path.Length > 0 && !path.Contains('\0', StringComparison.Ordinal));
+        return [.. paths.Select(Path.GetFullPath).Distinct(StringComparer.Ordinal)];
+
+        static bool IsPath(string key) =>
+            key is "server.tls.cert" or "server.tls.key"
+            || (key.EndsWith(SecretFile.Suffix, StringComparison.Ordinal) && key != "encryption.root_key_file");
     }
 }

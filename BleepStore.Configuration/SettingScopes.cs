@@ -302,7 +302,9 @@ internal sealed class SettingScopes(
         var unscheduled = If(!backup.IsScheduled, $"it applies only to scheduled backups, and {cause}");
         return
         [
-            .. Always("backup", "target use_managed_identity"),
+            .. Always("backup", "target use_managed_identity password targets"),
+            new("backup.targets.*.keep", FindUnscheduled),
+            new("backup.targets.*.rate", FindUnscheduled),
             Protective(
                 "backup.interval",
                 If(backup.Interval > TimeSpan.Zero && !backup.IsScheduled, cause),
@@ -318,6 +320,12 @@ internal sealed class SettingScopes(
             Protective("replication.targets.*.ca_certificate", key => FindPlainHttp(ParentOf(key) + ".url"), UseHttps),
         ];
     }
+
+    private string? FindUnscheduled(string key) =>
+        If(
+            options.Backup.Targets.Any(entry => entry.Section == ParentOf(key) && !entry.IsScheduled),
+            "it applies only to scheduled backups, and the entry's interval is 0"
+        );
 
     private IEnumerable<SettingScope> ListMonitoring() =>
         [

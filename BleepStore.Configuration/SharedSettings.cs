@@ -78,6 +78,7 @@ internal static class SharedSettings
     private static readonly Dictionary<string, string[]> Identities = new(StringComparer.Ordinal)
     {
         ["auth.ldap.mappings"] = ["user", "group"],
+        ["backup.targets"] = ["target"],
         ["queue.targets"] = ["name"],
         ["storage.tiers"] = ["name"],
         ["encryption.kms.keys"] = ["id"],

@@ -19,14 +19,14 @@ namespace BleepStore.Transfer;
 
 /// <summary>Settings of backups and restores.</summary>
 /// <param name="Location">The value of <see cref="BackupRunner.Location"/>.</param>
-/// <param name="OpenTarget">Opens the target of scheduled backups.</param>
 /// <param name="IsWritable">False on a read-only server, which takes no scheduled backups.</param>
 internal sealed record TransferSettings(
     BackupOptions Backup,
     string Location,
     RootKeyOrigin RootKeyOrigin,
     BackupDrives Drives,
-    Func<IBackupTarget> OpenTarget,
+    TargetOpener OpenTarget,
+    Func<SavedConfiguration> CollectConfiguration,
     bool IsWritable
 );
 
@@ -54,6 +54,7 @@ internal static class TransferRegistration
             Location = settings.Location,
             RootKeyOrigin = settings.RootKeyOrigin,
             Drives = settings.Drives,
+            CollectConfiguration = settings.CollectConfiguration,
             Tiers = provider.GetRequiredService<StorageTiers>(),
             Jobs = provider.GetRequiredService<JobRunner>(),
             Clones = provider.GetRequiredService<CloneGuard>(),
@@ -61,7 +62,8 @@ internal static class TransferRegistration
         });
         services.AddSingleton(settings.OpenTarget);
         services.AddSingleton<BackupStatus>();
-        services.AddSingleton<IHealthCondition>(provider => provider.GetRequiredService<BackupStatus>());
+        services.AddSingleton<BackupLanes>();
+        services.AddSingleton<IHealthCondition>(provider => provider.GetRequiredService<BackupLanes>());
         services.AddSingleton<BackupHistory>();
         services.AddSingleton<BackupDamage>();
         services.AddSingleton<BackupJobs>();

@@ -129,7 +129,7 @@ internal sealed partial class LocalAccess(BleepStoreOptions options, TimeProvide
     )
     {
         var store = StoreDirectory.Find(options);
-        var backupTarget = options.Backup.Target is { } target ? BackupTargets.Normalize(target) : null;
+        var backupTarget = options.Backup.DefaultTarget is { } target ? BackupTargets.Normalize(target) : null;
         var file = options.ConfigurationFile is { } path ? StoreDirectory.Resolve(path) : null;
         var record = new RuntimeRecord
         {

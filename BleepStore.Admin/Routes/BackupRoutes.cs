@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using System.Text.Json.Serialization;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Values;
 using BleepStore.Maintenance.Integrity;
@@ -29,14 +30,20 @@ internal sealed record BackupRequest : BackupTargetRequest
 
 /// <summary><c>/admin/backup</c>: POST starts a backup, GET returns its status, and DELETE cancels it.</summary>
 internal sealed class BackupRoutes(
-    BackupJobs jobs,
-    BackupStatus status,
+    BackupLanes lanes,
     BackupHistory history,
     BackupDamage damage,
     BleepStoreOptions options,
     HostEnvironmentValues environment
 ) : IAdminRoutes
 {
+    public const string TargetParameter = "target";
+
+    private static readonly AdminParameter Target = AdminParameter.Text(
+        TargetParameter,
+        "The target whose run is meant. Defaults to the running or latest backup."
+    );
+
     public static readonly AdminRoute<BackupRequest, BackupView> StartBackup = new(
         "POST /admin/backup",
         "Start a backup."
@@ -54,11 +61,13 @@ internal sealed class BackupRoutes(
     )
     {
         Role = ServerRole.Viewer,
+        Query = [Target],
     };
 
     public static readonly AdminRoute<BackupView> StopBackup = new("DELETE /admin/backup", "Stop the running backup.")
     {
         Role = ServerRole.Administrator,
+        Query = [Target],
         RunsReadOnly = true,
     };
 
@@ -103,11 +112,16 @@ internal sealed class BackupRoutes(
             {
                 AllowsUnmounted = body.AllowUnmounted,
             };
-            var target = BackupLocations.OpenTarget(name, options, environment.Variables, () =>
-                body.ResolveAccess(options.Backup.UseManagedIdentity, environment.Variables)
+            var target = BackupLocations.OpenTarget(
+                name,
+                options,
+                environment.Variables,
+                body.ResolvePassword(options.Backup),
+                () => body.ResolveAccess(options.Backup, environment.Variables)
             );
+            var jobs = lanes.For(name).Jobs;
             return await jobs.TryStartAsync(target, settings)
-                ? AdminResponse.Accepted(await ViewAsync(cancellationToken))
+                ? AdminResponse.Accepted(await ViewAsync(jobs, cancellationToken))
                 : AdminResponse.Conflict(
                     $"A backup to {jobs.Target} is running. Use GET /admin/backup for its status, or DELETE to cancel it."
                 );
@@ -121,17 +135,24 @@ internal sealed class BackupRoutes(
     // A backup holds all data, so whoever chooses its target can read everything. This one prunes nothing: the schedule does that.
     private BackupRequest RequireConfigured(BackupRequest body, ServerRole role)
     {
-        var configured = options.Backup;
+        var configured = BackupTargets.SettingsOf(body.RequireTarget(), options.Backup);
         var isConfigured =
-            configured.Target is { } target
-            && BackupTargets.Normalize(body.RequireTarget()) == BackupTargets.Normalize(target)
-            && body is { EndpointUrl: null, AccessKey: null, Keep: null, WithRootKey: false, AllowUnmounted: false };
+            BackupTargets.AreSame(configured.Target, body.Target)
+            && body
+                is {
+                    EndpointUrl: null,
+                    AccessKey: null,
+                    Password: null,
+                    Keep: null,
+                    WithRootKey: false,
+                    AllowUnmounted: false
+                };
         if (!isConfigured)
         {
             AdminRequest.RequireRole(
                 role,
                 ServerRole.Root,
-                "A backup with another target than backup.target, or with its own options,"
+                "A backup with a target that is not configured, or with its own options,"
             );
         }
 
@@ -145,48 +166,97 @@ internal sealed class BackupRoutes(
     private async ValueTask<AdminResponse> GetAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         // The backup command polls this route.
+        var jobs = SelectJobs(request);
         if (jobs.Slot.Run is not { State: CheckState.Running })
         {
             await damage.RefreshAsync(cancellationToken);
         }
 
-        return AdminResponse.Ok(await ViewAsync(cancellationToken));
+        return AdminResponse.Ok(await ViewAsync(jobs, cancellationToken));
     }
 
     private async ValueTask<AdminResponse> StopAsync(AdminRequest request, CancellationToken cancellationToken)
     {
+        var jobs = SelectJobs(request);
         await jobs.Slot.StopAsync();
-        return AdminResponse.Ok(await ViewAsync(cancellationToken));
+        return AdminResponse.Ok(await ViewAsync(jobs, cancellationToken));
     }
 
-    private async Task<BackupView> ViewAsync(CancellationToken cancellationToken)
+    private BackupJobs SelectJobs(AdminRequest request) =>
+        request.Query(TargetParameter) is { } target
+            ? lanes.For(target).Jobs
+            : lanes
+                .All.Select(lane => lane.Jobs)
+                .MaxBy(jobs => (jobs.Slot.Run?.State == CheckState.Running, jobs.Slot.Run?.StartedAt))!;
+
+    private async Task<BackupView> ViewAsync(BackupJobs jobs, CancellationToken cancellationToken)
     {
         // Read the run's state before the snapshot name. In the opposite order, the run could finish between the two reads, and the
         // response would show a finished run with no snapshot.
         var run = RunStatus.Of(jobs.Slot.Run);
         var target = jobs.Target;
         var snapshot = jobs.Snapshot;
-        var settings = options.Backup;
-        var schedule =
-            settings.IsScheduled && !options.Server.IsReadOnly
-                ? new ScheduleView(
-                    settings.Target,
-                    Durations.Format(settings.Interval),
-                    settings.Keep == 0 ? null : settings.Keep
-                )
-                : null;
+        var main = lanes.Main;
         var last = await history.FindLastSuccessAsync(cancellationToken);
-        var problem = status.FindProblem(last) ?? damage.Findings.FirstOrDefault()?.ToString();
-        return new BackupView(target, snapshot, run, schedule, last, problem);
+        var shown = lanes.Listed.Count == 0 ? [] : lanes.All.Where(lane => lane != main || lane.Options.IsScheduled);
+        var targets = await Task.WhenAll(shown.Select(lane => DescribeAsync(lane, cancellationToken)));
+        var problem = targets.Select(entry => entry.Problem).FirstOrDefault(text => text is not null)
+            ?? main.Status.FindProblem(last)
+            ?? damage.Findings.FirstOrDefault()?.ToString();
+        var schedule = lanes.All.Select(FindSchedule).FirstOrDefault(found => found is not null);
+        return new BackupView(target, snapshot, run, schedule, last, problem)
+        {
+            Targets = targets is [] ? null : targets,
+        };
     }
 
+    private async Task<BackupTargetView> DescribeAsync(BackupLane lane, CancellationToken cancellationToken)
+    {
+        var target = lane.Options.Target!;
+        var last = await history.FindLastSuccessAsync(lane, cancellationToken);
+        var problem = lane.Status.FindProblem(last) ?? damage.Find(target)?.ToString();
+        var isRunning = lane.Jobs.Slot.Run is { State: CheckState.Running };
+        return new BackupTargetView(
+            target,
+            FindSchedule(lane),
+            lane.Options.Password is not null,
+            isRunning,
+            last,
+            problem
+        );
+    }
+
+    private ScheduleView? FindSchedule(BackupLane lane) =>
+        lane.Options is { IsScheduled: true } settings && !options.Server.IsReadOnly
+            ? new ScheduleView(
+                settings.Target,
+                Durations.Format(settings.Interval),
+                settings.Keep == 0 ? null : settings.Keep
+            )
+            : null;
+
     /// <summary>The last backup and the schedule.</summary>
-    /// <param name="Schedule">Null if this server makes no scheduled backups.</param>
+    /// <param name="Schedule">That of the first scheduled target. Null if this server makes no scheduled backups.</param>
     internal sealed record BackupView(
         string? Target,
         string? Snapshot,
         RunStatus Backup,
         ScheduleView? Schedule,
+        DateTimeOffset? LastSuccess,
+        string? Problem
+    )
+    {
+        /// <summary>The state of each target. Null without <c>backup.targets</c>.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public BackupTargetView[]? Targets { get; init; }
+    }
+
+    /// <summary>The state of one configured target.</summary>
+    internal sealed record BackupTargetView(
+        string Target,
+        ScheduleView? Schedule,
+        bool Encrypted,
+        bool Running,
         DateTimeOffset? LastSuccess,
         string? Problem
     );

@@ -1,4 +1,6 @@
+using System.Text.Json.Serialization;
 using BleepStore.Common;
+using BleepStore.Maintenance.Settings;
 using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Admin.Routes;
@@ -24,6 +26,10 @@ internal abstract record BackupTargetRequest
 
     public string? SessionToken { get; init; }
 
+    /// <summary>The target's password, an empty string for none, or null for the server's setting. Sent only if set.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public string? Password { get; init; }
+
     /// <summary>Returns <see cref="Target"/> after validating it.</summary>
     /// <exception cref="AdminException">The target is a relative or malformed path.</exception>
     public string RequireTarget() =>
@@ -34,11 +40,20 @@ internal abstract record BackupTargetRequest
                 AdminResponse.BadRequest("target must be the absolute path of a folder, or s3://BUCKET/PREFIX.")
             );
 
-    public S3Access ResolveAccess(bool useManagedIdentity, IReadOnlyDictionary<string, string> environment)
+    /// <summary>Returns the request's password, or else the one that is configured for its target.</summary>
+    /// <exception cref="AdminException">The password has only whitespace.</exception>
+    public string? ResolvePassword(BackupOptions section) =>
+        Password is { Length: > 0 } && string.IsNullOrWhiteSpace(Password)
+            ? throw new AdminException(AdminResponse.BadRequest("password must not consist of whitespace."))
+            : Password ?? BackupTargets.SettingsOf(Target, section).Password;
+
+    public S3Access ResolveAccess(BackupOptions section, IReadOnlyDictionary<string, string> environment)
     {
+        var own = BackupTargets.SettingsOf(Target, section);
+        var settings = own with { EndpointUrl = EndpointUrl ?? own.EndpointUrl, Region = Region ?? own.Region };
         var access = AccessKey is null
-            ? S3Access.Read(EndpointUrl, Region, useManagedIdentity, environment)
-            : new S3Access(EndpointUrl, Region, AccessKey, SecretKey, SessionToken);
+            ? S3Access.Read(settings, environment)
+            : new S3Access(settings.EndpointUrl, settings.Region, AccessKey, SecretKey, SessionToken);
         return access with { Trust = CaBundle.Read(environment, isServer: true) };
     }
 }

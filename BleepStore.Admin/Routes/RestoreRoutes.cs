@@ -98,8 +98,10 @@ internal sealed class RestoreRoutes(BucketRestoreJobs jobs, BackupOptions option
         try
         {
             var rootKey = body.RootKey is { } text ? RootKeySources.ParseSaved(text, "root_key") : null;
-            var target = BackupTargets.Open(body.RequireTarget(), () =>
-                body.ResolveAccess(options.UseManagedIdentity, environment.Variables)
+            var target = BackupTargets.Open(
+                body.RequireTarget(),
+                () => body.ResolveAccess(options, environment.Variables),
+                body.ResolvePassword(options)
             );
             target.Line.Limit(rate);
             var settings = new BucketRestoreSettings(

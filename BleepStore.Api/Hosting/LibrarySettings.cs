@@ -7,6 +7,7 @@ using BleepStore.Minio;
 using BleepStore.Provisioning.RootKeys;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Provisioning.Store;
+using BleepStore.Provisioning.Store.Restore;
 using BleepStore.S3;
 using BleepStore.S3.Rules.AccessLogs;
 using BleepStore.Transfer;
@@ -63,21 +64,20 @@ internal static class LibrarySettings
             RootKeySources.OriginOf(options, environment.Variables),
             BackupLocations.DrivesOf(options),
             OpenTarget,
+            () => ConfigurationBackup.Collect(options, environment.Variables),
             IsWritable: !options.Server.IsReadOnly
         );
 
-        IBackupTarget OpenTarget() =>
-            BackupLocations.OpenTarget(options.Backup.Target ?? "", options, environment.Variables, () =>
-                S3Access.Read(
-                    endpointUrl: null,
-                    region: null,
-                    options.Backup.UseManagedIdentity,
-                    environment.Variables
-                ) with
+        IBackupTarget OpenTarget(string name)
+        {
+            var settings = BackupTargets.SettingsOf(name, options.Backup);
+            return BackupLocations.OpenTarget(name, options, environment.Variables, settings.Password, () =>
+                S3Access.Read(settings, environment.Variables) with
                 {
                     Trust = environment.CaBundle,
                 }
             );
+        }
     }
 
     public static ConsoleSettings ForConsole(BleepStoreOptions options) =>

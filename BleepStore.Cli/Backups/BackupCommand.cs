@@ -12,6 +12,7 @@ using BleepStore.Metadata;
 using BleepStore.Provisioning.RootKeys;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Provisioning.Store;
+using BleepStore.Provisioning.Store.Restore;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Transfer.Backups;
@@ -37,6 +38,7 @@ internal static class BackupCommand
     {
         using var signals = new StopSignals(cancellationToken);
         var server = await arguments.FindServerAsync(environment, cancellationToken);
+        arguments = arguments.With(server);
         var report = new CheckReport(output, errors, arguments.IsJson);
 
         // A stateless server does not lock its store, so this process can do the work if it has the configuration.
@@ -69,6 +71,7 @@ internal static class BackupCommand
                 arguments.Target,
                 options,
                 environment,
+                arguments.Password,
                 arguments.Access
             );
             var work = new BackupRunner(
@@ -81,6 +84,7 @@ internal static class BackupCommand
             {
                 Location = BackupLocations.LocationOf(options),
                 Drives = BackupLocations.DrivesOf(options),
+                CollectConfiguration = () => ConfigurationBackup.Collect(options, environment),
                 Clones = store.Ownership.Clones,
                 Tiers = store.Tiers,
                 RootKeyOrigin = RootKeySources.OriginOf(options, environment),
@@ -249,6 +253,11 @@ internal static class BackupCommand
                 $"prune: --keep applies separately to each of {result.TimelineCount} timelines (one for each copy of the store). "
                     + "Use --merge-timelines to count all snapshots together."
             );
+        }
+
+        if (result.Leftovers is { } cause)
+        {
+            await output.WriteLineAsync($"prune: Some files may still hold data that no snapshot uses. {cause}");
         }
 
         await output.WriteLineAsync(

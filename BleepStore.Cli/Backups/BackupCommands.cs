@@ -84,6 +84,11 @@ internal sealed class BackupCommands(CommandBuilder cli)
                     )
             )
         );
+        foreach (var subcommand in new EncryptedTargetCommands(cli, _shared).All)
+        {
+            command.Subcommands.Add(subcommand);
+        }
+
         return command;
     }
 

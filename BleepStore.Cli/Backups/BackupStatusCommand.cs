@@ -32,27 +32,49 @@ internal sealed class BackupStatusCommand(CommandBuilder cli)
     private static string Describe(BackupRoutes.BackupView view)
     {
         var run = JsonObject.Create(view.Backup.Json)!;
-        var scheduleText = view.Schedule is { } schedule
-            ? $"Every {schedule.Interval} to {schedule.Target}, keeping {schedule.Keep?.ToString(CultureInfo.InvariantCulture) ?? "all"} snapshots"
-            : "Off. Set backup.target and backup.interval to turn it on.";
-        var lastBackup = view.LastSuccess is { } time
-            ? DiskTable.Time(time)
-            : "None known to this server. 'bleepstore backup list' reads the target.";
         var latestRun = view.Target is { } target
             ? $"{run["state"]}, to {target}. {run["failure"]}"
             : "None since the server started";
-        (string Label, string? Text)[] lines =
-        [
-            ("Problem", view.Problem),
-            ("Schedule", scheduleText),
-            ("Last backup", lastBackup),
-            ("Latest run", latestRun),
-        ];
+        if (view.Targets is not { } targets)
+        {
+            return Format(
+                ("Problem", view.Problem),
+                ("Schedule", Describe(view.Schedule) ?? "Off. Set backup.target and backup.interval to turn it on."),
+                ("Last backup", Describe(view.LastSuccess)),
+                ("Latest run", latestRun)
+            );
+        }
+
+        var otherProblem = Array.Exists(targets, entry => entry.Problem == view.Problem) ? null : view.Problem;
         return string.Join(
+            "\n\n",
+            targets.Select(Describe).Append(Format(("Problem", otherProblem), ("Latest run", latestRun)))
+        );
+    }
+
+    private static string Describe(BackupRoutes.BackupTargetView view) =>
+        Format(
+            ("Target", $"{view.Target} ({(view.Encrypted ? "encrypted" : "not encrypted")})"),
+            ("Problem", view.Problem),
+            ("Schedule", Describe(view.Schedule) ?? "Off"),
+            ("Last backup", Describe(view.LastSuccess))
+        );
+
+    private static string? Describe(BackupRoutes.ScheduleView? schedule) =>
+        schedule is null
+            ? null
+            : $"Every {schedule.Interval} to {schedule.Target}, keeping {schedule.Keep?.ToString(CultureInfo.InvariantCulture) ?? "all"} snapshots";
+
+    private static string Describe(DateTimeOffset? lastSuccess) =>
+        lastSuccess is { } time
+            ? DiskTable.Time(time)
+            : "None known to this server. 'bleepstore backup list' reads the target.";
+
+    private static string Format(params (string Label, string? Text)[] lines) =>
+        string.Join(
             '\n',
             lines
                 .Where(line => line.Text is not null)
                 .Select(line => $"{line.Label, -13}{TerminalText.Escape(line.Text!).TrimEnd()}")
         );
-    }
 }

@@ -26,9 +26,10 @@ internal sealed class RemoteBackup(ServerTarget target, BackupArguments argument
     public async Task<int> RunAsync(CancellationToken stop, CommandException? reason = null)
     {
         using var client = await target.ConnectAsync(stop);
+        bool hasSeveralTargets;
         try
         {
-            _ = await client.SendAsync(BackupRoutes.GetBackup.Call(), stop);
+            hasSeveralTargets = (await client.CallAsync(BackupRoutes.GetBackup.Call(), stop)).Value.Targets is not null;
         }
         catch (CommandException e) when (reason is not null && e.InnerException is HttpRequestException)
         {
@@ -52,7 +53,12 @@ internal sealed class RemoteBackup(ServerTarget target, BackupArguments argument
             BackupRoutes.GetBackup,
             BackupRoutes.StopBackup,
             view => view.Backup
-        );
+        )
+        {
+            Selector = hasSeveralTargets
+                ? (BackupRoutes.TargetParameter, BackupTargets.Normalize(arguments.Target))
+                : null,
+        };
         var (run, reply) = await RemoteRun.RunAsync(client, report, report.Show, job, stop);
         ShowSnapshot(reply.Value.Snapshot, reply.Value.Target);
         report.ShowSummary(run);
@@ -139,7 +145,15 @@ internal sealed class RemoteBackup(ServerTarget target, BackupArguments argument
         CancellationToken cancellationToken
     )
     {
-        request = request with { Target = BackupTargets.Normalize(request.Target) };
+        if (arguments.Password is { Length: > 0 } && !IsPrivate(server))
+        {
+            throw new ConfigurationException(
+                $"The target's password would be sent to the server, but {server} uses neither TLS nor loopback. "
+                    + "Run the command on the server's host with a loopback URL, or pass an https URL to --url."
+            );
+        }
+
+        request = request with { Target = BackupTargets.Normalize(request.Target), Password = arguments.Password };
         if (!BackupTargets.IsS3(request.Target))
         {
             return request;
@@ -150,7 +164,8 @@ internal sealed class RemoteBackup(ServerTarget target, BackupArguments argument
 
         // Send the backup target's S3 credentials to the server only over TLS or loopback. If none are sent, the server uses its own. Never
         // send the credentials of a managed identity: they expire, and the server can renew only credentials that it obtained itself.
-        if (access.Credentials is null || target.Options.Backup.UseManagedIdentity || !IsPrivate(server))
+        var configured = BackupTargets.SettingsOf(request.Target, target.Options.Backup);
+        if (access.Credentials is null || configured.UseManagedIdentity || !IsPrivate(server))
         {
             return request;
         }

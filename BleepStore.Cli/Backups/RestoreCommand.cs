@@ -43,14 +43,15 @@ internal static class RestoreCommand
         var options = ConfigurationLoader.Load(arguments.File, environment, arguments.Flags);
         await FileOwners.RequireForCommandAsync(options, signals.Stop);
         await SurvivingDisks.RejectAsync(options, signals.Stop);
-        await using var target = arguments.OpenTarget(errors);
+        await using var target = (arguments with { Configured = options.Backup }).OpenTarget(errors);
         await using var hold = new ReaderHold(target, arguments.Time);
         await hold.AcquireAsync(signals.Stop);
-        await using var spool = target is S3Target ? new MetadataSpool(target) : null;
-        var repository = new BackupRepository(spool ?? target);
+        await using var spool = BackupTargets.IsS3(target.Name) ? new MetadataSpool(target) : null;
+        var repository = new BackupRepository(spool ?? (IBackupTarget)target);
         var findings = new List<Finding>();
         var survey = await SurveyAsync(repository, choices, findings.Add, errors, signals.Stop);
         var manifest = survey.Manifest;
+        options = ConfigurationBackup.WithKmsKeys(options, manifest);
         await WarnOfMissingPoolAsync(survey, options, errors);
         var key = await RestoreRootKey.FindAsync(
             repository,
@@ -97,6 +98,7 @@ internal static class RestoreCommand
         {
             await OfflineSnapshot.TakeAsync(options, host, errors, signals.Stop);
             await RemindOfNewKeyAsync(key, RootKeyFile.DescribeSource(options, environment), errors);
+            await EncryptedTargetCommands.ExtractAfterRestoreAsync(manifest, options, errors);
             await errors.WriteLineAsync(notice);
             if (exitCode == ExitCodes.DamageFound)
             {

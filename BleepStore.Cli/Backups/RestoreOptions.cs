@@ -161,9 +161,10 @@ internal sealed class RestoreOptions(CommandBuilder cli, TargetOptions shared)
             Rate = rate > 0 ? rate.ToString(CultureInfo.InvariantCulture) : null,
         };
         using var signals = new StopSignals(cancellationToken);
+        var server = await arguments.FindServerAsync(cli.Environment, cancellationToken);
         return await new RemoteBackup(
-            await arguments.FindServerAsync(cli.Environment, cancellationToken),
-            arguments,
+            server,
+            arguments.With(server),
             new CheckReport(cli.Output, cli.Errors, arguments.IsJson)
         ).RestoreAsync(request, cli.Output, signals.Stop);
     }

@@ -14,6 +14,14 @@ namespace BleepStore.Cli.Backups;
 /// <summary>Defines and reads the options of the commands that take a backup target.</summary>
 internal sealed class TargetOptions(CommandBuilder cli)
 {
+    private static readonly BackupOptions NoSettings = new()
+    {
+        Target = null,
+        Interval = TimeSpan.Zero,
+        Keep = 0,
+        Rate = 0,
+    };
+
     public Option<string?> Config { get; } =
         new("--config")
         {
@@ -66,6 +74,9 @@ internal sealed class TargetOptions(CommandBuilder cli)
     public Option<bool> DryRun { get; } =
         new("--dry-run") { Description = "Report what would change without changing anything" };
 
+    /// <summary>Every command of <see cref="CreateCommand"/> has these options.</summary>
+    public PasswordOptions Passwords { get; } = new(cli);
+
     /// <summary>The options that apply only to an S3 target.</summary>
     public Option[] S3 => [Endpoint, Region, ManagedIdentity];
 
@@ -81,42 +92,57 @@ internal sealed class TargetOptions(CommandBuilder cli)
             Description = "A folder, or s3://BUCKET/PREFIX (default: backup.target)",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        return cli.Create(verb, description, [target, .. options], async (parsed, cancellationToken) =>
-        {
-            // The commands with --data load the configuration later. The others must not ignore an invalid --config.
-            var needsSettings =
-                parsed.GetValue(target) is null || (Find(parsed, Config) is not null && !options.Contains(Data));
-            var needsIdentity = BackupTargets.IsS3(parsed.GetValue(target) ?? "") && !Find(parsed, ManagedIdentity);
-            var settings = needsSettings || needsIdentity ? await LoadSettingsAsync(parsed, cancellationToken) : null;
-            var name = parsed.GetValue(target)
-                ?? settings?.Target
-                ?? throw new ConfigurationException(
-                    "TARGET is required. Specify a folder or s3://BUCKET/PREFIX, or set backup.target."
-                );
-            try
+        return cli.Create(
+            verb,
+            description,
+            [target, .. options, .. Passwords.All],
+            async (parsed, cancellationToken) =>
             {
-                return await run(Read(name, parsed, settings), parsed, cancellationToken);
+                // The commands with --data load the configuration later. The others must not ignore an invalid --config.
+                var needsSettings =
+                    parsed.GetValue(target) is null || (Find(parsed, Config) is not null && !options.Contains(Data));
+                var needsIdentity = BackupTargets.IsS3(parsed.GetValue(target) ?? "") && !Find(parsed, ManagedIdentity);
+                var settings =
+                    needsSettings || needsIdentity ? await LoadSettingsAsync(parsed, cancellationToken) : null;
+                settings ??= options.Contains(Data) ? NoSettings : TryLoadSettings(parsed);
+                var name = parsed.GetValue(target) ?? settings.DefaultTarget ?? throw RequireTarget(settings);
+                try
+                {
+                    var arguments = Read(name, parsed, settings) with
+                    {
+                        GivenPassword = Passwords.Read(parsed, isNew: verb == "backup"),
+                        AskPassword = cli.IsInteractive ? () => Passwords.Ask("Password of the target") : null,
+                    };
+                    return await run(arguments, parsed, cancellationToken);
+                }
+                catch (Exception e) when (e is BackupTargetException or CloudCredentialsException)
+                {
+                    throw new CommandException(ExitCodes.Failure, e.Message, e);
+                }
+                catch (BackupCorruptException e)
+                {
+                    throw new CommandException(ExitCodes.DamageFound, e.Message, e);
+                }
+                catch (OperationCanceledException e) when (e.InnerException is not TimeoutException)
+                {
+                    throw new CommandException(
+                        ExitCodes.Interrupted,
+                        $"The {verb} command was interrupted. It is safe to run it again.",
+                        e
+                    );
+                }
             }
-            catch (Exception e) when (e is BackupTargetException or CloudCredentialsException)
-            {
-                throw new CommandException(ExitCodes.Failure, e.Message, e);
-            }
-            catch (BackupCorruptException e)
-            {
-                throw new CommandException(ExitCodes.DamageFound, e.Message, e);
-            }
-            catch (OperationCanceledException e) when (e.InnerException is not TimeoutException)
-            {
-                throw new CommandException(
-                    ExitCodes.Interrupted,
-                    $"The {verb} command was interrupted. It is safe to run it again.",
-                    e
-                );
-            }
-        });
+        );
     }
 
-    private BackupArguments Read(string target, ParseResult parsed, BackupOptions? settings)
+    private static ConfigurationException RequireTarget(BackupOptions settings) =>
+        new(
+            settings.Targets.IsEmpty
+                ? "TARGET is required. Specify a folder or s3://BUCKET/PREFIX, or set backup.target."
+                : $"TARGET is required. backup.targets has {string.Join(", ", settings.Targets.Select(entry => entry.Target))}."
+        );
+
+    private BackupArguments Read(string target, ParseResult parsed, BackupOptions settings)
     {
         var rate = RateOption.Parse(Find(parsed, Rate));
         var keep = Find(parsed, Keep);
@@ -152,15 +178,34 @@ internal sealed class TargetOptions(CommandBuilder cli)
             {
                 AllowsUnmounted = Find(parsed, AllowUnmounted),
             },
-            () =>
-                S3Access.Read(
-                    endpoint,
-                    region,
-                    Find(parsed, ManagedIdentity) || settings is { UseManagedIdentity: true },
-                    cli.Environment
-                ),
+            ReadAccess,
             cli.Time
-        );
+        )
+        {
+            Configured = settings with { Password = settings.Password ?? Passwords.ReadVariable() },
+        };
+
+        S3Access ReadAccess(BackupOptions own)
+        {
+            own = own with { EndpointUrl = endpoint ?? own.EndpointUrl, Region = region ?? own.Region };
+            return S3Access.Read(
+                Find(parsed, ManagedIdentity) ? own with { UseManagedIdentity = true, AccessKeyId = null } : own,
+                cli.Environment
+            );
+        }
+    }
+
+    // A target can be read on any host, whatever the state of its configuration.
+    private BackupOptions TryLoadSettings(ParseResult parsed)
+    {
+        try
+        {
+            return ConfigurationLoader.Load(Find(parsed, Config), cli.Environment, ReadFlags(parsed)).Backup;
+        }
+        catch (ConfigurationException)
+        {
+            return NoSettings;
+        }
     }
 
     // A running server knows its backup settings even if the configuration cannot be loaded.

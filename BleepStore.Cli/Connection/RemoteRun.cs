@@ -22,6 +22,9 @@ internal sealed record RemoteJob<T>(
 
     /// <summary>The cluster node that does the work, or null for the server itself.</summary>
     public string? Node { get; init; }
+
+    /// <summary>The query parameter that selects the run, if the server can have several.</summary>
+    public (string Name, string Value)? Selector { get; init; }
 }
 
 /// <summary>Starts a check, backup or restore on a server and displays its progress. Interrupting the command cancels the run.</summary>
@@ -53,7 +56,8 @@ internal static class RemoteRun
                 await Task.Delay(interval * Math.Min(1, polls / 10.0), stop)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 var route = stop.IsCancellationRequested ? job.Stop : job.Get;
-                reply = await client.CallAsync(OnNode(route.Call()), CancellationToken.None);
+                var poll = job.Selector is var (name, value) ? route.Call().With(name, value) : route.Call();
+                reply = await client.CallAsync(OnNode(poll), CancellationToken.None);
                 var status = job.RunOf(reply.Value).Json;
                 if (!status.TryGetProperty("started_at", out var started) || started.GetString() != startedAt)
                 {

@@ -53,6 +53,14 @@ internal static class ClaimText
             yield return "If this store has backups from before it was moved or restored, a later backup with --keep can remove them.";
         }
 
+        foreach (var other in report.OtherBackups ?? [])
+        {
+            yield return Describe(
+                other,
+                other.WasAdopted ? "An earlier claim adopted" : Choose(report, "Adopted", "Would adopt")
+            );
+        }
+
         yield return Choose(
             report,
             report.LeavesTiers

@@ -24,7 +24,7 @@ internal sealed class KeyProtectCommand(CommandBuilder cli)
     private readonly Option<string[]> _backups = new("--backup")
     {
         Description =
-            "A backup folder or s3://BUCKET/PREFIX to search for snapshots that hold or need an old key; may be repeated (default: backup.target)",
+            "A backup folder or s3://BUCKET/PREFIX to search for snapshots that hold or need an old key; may be repeated (default: the configured targets)",
         HelpName = "TARGET",
     };
 
@@ -99,7 +99,7 @@ internal sealed class KeyProtectCommand(CommandBuilder cli)
         client.DisableTimeout();
         var (report, _) = await client.CallAsync(KeyServiceRoutes.ProtectKeys.Call(), cancellationToken);
         var named = parsed.GetValue(_backups) ?? [];
-        string[] targets = named.Length > 0 || options.Backup.Target is null ? named : [options.Backup.Target];
+        string[] targets = named.Length > 0 ? named : [.. options.Backup.All.Select(entry => entry.Target!)];
         var uses = new List<BackupKeyUse>();
         var problems = report.Problems.ToList();
         foreach (var name in targets)
@@ -141,8 +141,11 @@ internal sealed class KeyProtectCommand(CommandBuilder cli)
         CancellationToken cancellationToken
     )
     {
-        await using var target = BackupTargets.Open(name, () =>
-            S3Access.Read(endpointUrl: null, region: null, options.Backup.UseManagedIdentity, cli.Environment)
+        var settings = BackupTargets.SettingsOf(name, options.Backup);
+        await using var target = BackupTargets.Open(
+            name,
+            () => S3Access.Read(settings, cli.Environment),
+            settings.Password
         );
         var found = new List<(string Key, string Id, bool HoldsKey, string Snapshot)>();
         var count = 0;

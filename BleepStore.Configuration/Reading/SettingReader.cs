@@ -47,6 +47,9 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     /// <summary>The settings read so far that came from files.</summary>
     public SecretFiles Secrets { get; } = new();
 
+    /// <summary>The paths that <see cref="ReadFile"/> has read.</summary>
+    public List<string> Documents { get; } = [];
+
     /// <summary>Every key read so far, with list indexes replaced by <c>*</c>. An ignored key keeps its index.</summary>
     public IReadOnlyCollection<string> Known => _known;
 
@@ -137,8 +140,11 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     public string ValueOf(string key) => _effective.FindLast(setting => setting.Key == key)?.Value ?? "";
 
     /// <summary>Returns the text of a file that a setting names.</summary>
-    public string ReadFile(string path) =>
-        AllowsFiles ? ConfigurationText.Read(path) : throw new ConfigurationException(FilesForbidden);
+    public string ReadFile(string path)
+    {
+        Documents.Add(path);
+        return AllowsFiles ? ConfigurationText.Read(path) : throw new ConfigurationException(FilesForbidden);
+    }
 
     // If both KEY and KEY_file are set, use the one whose configuration source has the higher precedence.
     private string? FindValueOrFile(string key, Func<string, bool> isValid)

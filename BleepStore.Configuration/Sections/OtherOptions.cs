@@ -2,7 +2,6 @@ using BleepStore.Common;
 using BleepStore.Configuration.Reading;
 using BleepStore.Configuration.Values;
 using BleepStore.Maintenance.Integrity;
-using BleepStore.Maintenance.Settings;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Rules.Quotas;
@@ -118,22 +117,6 @@ internal static class ScrubSection
             Rate = settings.Read("scrub.rate", DefaultRatePerDisk, SettingTypes.Size(0, long.MaxValue)),
             IsRatePerDisk = settings.OriginOf("scrub.rate") is null,
             ReadsTiers = settings.Read("scrub.tiers", false, SettingTypes.Flag),
-        };
-}
-
-/// <summary>Reads the <c>backup</c> section.</summary>
-internal static class BackupSection
-{
-    public static BackupOptions Read(SettingReader settings) =>
-        new()
-        {
-            Target = settings.Read("backup.target", null, SettingTypes.OptionalText) is { Length: > 0 } target
-                ? target
-                : null,
-            Interval = settings.Read("backup.interval", TimeSpan.Zero, SettingTypes.Duration),
-            Keep = settings.Read("backup.keep", 0, SettingTypes.Number(0, 1_000_000)),
-            Rate = settings.Read("backup.rate", 0L, SettingTypes.Size(0, long.MaxValue)),
-            UseManagedIdentity = ManagedIdentitySetting.Read(settings, "backup"),
         };
 }
 

@@ -21,6 +21,8 @@ internal sealed class SecretFiles
 
     public IReadOnlyList<WatchedSecret> Watched => _watched;
 
+    public IEnumerable<string> Paths => _sources.Values.Select(source => source.Path);
+
     public void Add(string key, string path, Func<string, bool> isValid) => _sources[key] = new Source(path, isValid);
 
     public void Remove(string key) => _sources.Remove(key);

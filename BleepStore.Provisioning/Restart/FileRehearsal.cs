@@ -62,10 +62,12 @@ internal sealed class FileRehearsal(
             CheckRoot($"tier {tier.Definition.Name}", tier.Storage.LocalRoot, spared.Includes(tier));
         }
 
-        if (options.Backup.Target is { } target && !BackupTargets.IsS3(target))
+        foreach (var entry in options.Backup.All.Where(entry => !BackupTargets.IsS3(entry.Target!)))
         {
+            var target = entry.Target!;
+
             // The running server usually has the same target, so this does not wait for a restart.
-            Warn("Backups to backup.target would fail", () =>
+            Warn($"Backups to {entry.Section}.target would fail", () =>
             {
                 BackupTargets.RequireNoOverlap(target, new DiskLocations(options).All);
                 RequireDirectory(target);

@@ -8,7 +8,12 @@ namespace BleepStore.Tests.Configuration;
 /// <summary>docs/reference/configuration.md names every key with its default, and nothing that does not exist.</summary>
 public sealed class ConfigurationDocumentTests
 {
-    private static readonly string[] DependentDefaults = ["auth.users[].id", "auth.users[].display_name"];
+    private static readonly string[] DependentDefaults =
+    [
+        "auth.users[].id",
+        "auth.users[].display_name",
+        "backup.targets[].password",
+    ];
 
     [Fact]
     public async Task The_document_has_every_key_with_its_default_and_no_other()
@@ -20,6 +25,8 @@ public sealed class ConfigurationDocumentTests
             ["BLEEPSTORE__AUTH__USERS__0__ACCOUNT"] = CredentialOptions.DefaultAccessKey,
             ["BLEEPSTORE__AUTH__USERS__0__POLICIES__0"] =
                 """{"Statement":[{"Effect":"Allow","Action":"s3:*","Resource":"*"}]}""",
+            ["BLEEPSTORE__BACKUP__TARGETS__0__TARGET"] = "s3://backups",
+            ["BLEEPSTORE__BACKUP__TARGETS__0__INTERVAL"] = "1d",
             ["BLEEPSTORE__LIMITS__ACCOUNTS__0__ID"] = "ann",
             ["BLEEPSTORE__LIMITS__ACCOUNTS__0__REQUESTS_PER_SECOND"] = "1",
             ["BLEEPSTORE__LIMITS__ACCOUNTS__0__LISTINGS_PER_SECOND"] = "1",

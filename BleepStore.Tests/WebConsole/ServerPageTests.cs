@@ -137,6 +137,25 @@ public sealed class ServerPageTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
+    public async Task Each_backup_target_has_its_own_status()
+    {
+        const string Status = """
+            {"backup":{"state":"idle"},"targets":[
+              {"target":"/local","schedule":{"target":"/local","interval":"6h"},"encrypted":false,"problem":"The drive is gone."},
+              {"target":"s3://far","schedule":{"target":"s3://far","interval":"1d"},"encrypted":true}]}
+            """;
+        await Page.RouteAsync("**/admin/backup", route =>
+            route.FulfillAsync(new() { ContentType = "application/json", Body = Status })
+        );
+
+        await SignInAsync("#/server/backups");
+
+        await Page.GetByRole(AriaRole.Heading, new() { Name = "/local Failing" }).WaitForAsync();
+        await Page.GetByRole(AriaRole.Heading, new() { Name = "s3://far On" }).WaitForAsync();
+        await Page.GetByText("The drive is gone.").WaitForAsync();
+    }
+
+    [Fact]
     public async Task A_backup_can_be_started_from_the_server_page()
     {
         var folder = Directory.CreateTempSubdirectory("bleepstore-console-backup-");

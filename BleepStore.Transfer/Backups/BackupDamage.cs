@@ -7,10 +7,10 @@ using BleepStore.Transfer.Backups.Targets;
 namespace BleepStore.Transfer.Backups;
 
 /// <summary>
-/// Reports the <see cref="SnapshotMarks"/> in <c>backup.target</c> and in the folders of recent backups. It reads the targets, because any
+/// Reports the <see cref="SnapshotMarks"/> in the configured targets and in the folders of recent backups. It reads the targets, because any
 /// host can verify or repair one. An unavailable or unmounted target keeps its last result.
 /// </summary>
-internal sealed class BackupDamage(IMetadataStore metadata, BackupOptions options, Func<IBackupTarget> openTarget)
+internal sealed class BackupDamage(IMetadataStore metadata, BackupOptions options, TargetOpener openTarget)
 {
     private const int MaxFolders = 8;
 
@@ -21,6 +21,10 @@ internal sealed class BackupDamage(IMetadataStore metadata, BackupOptions option
     private Task _reading = Task.CompletedTask;
 
     public IEnumerable<StatusFinding> Findings => _findings.Values;
+
+    /// <summary>Returns the finding about one target, or null.</summary>
+    public StatusFinding? Find(string target) =>
+        _findings.FirstOrDefault(found => BackupTargets.AreSame(target, found.Key)).Value;
 
     /// <summary>Reads the targets again. Never fails, and abandons a target that hangs.</summary>
     public async Task RefreshAsync(CancellationToken cancellationToken)
@@ -65,11 +69,7 @@ internal sealed class BackupDamage(IMetadataStore metadata, BackupOptions option
         var recent = await BackupReceipt.ListFoldersAsync(metadata, token);
         var folders = recent.Take(MaxFolders).Union(_findings.Keys.Where(name => !BackupTargets.IsS3(name)));
         var reads = folders.Select(folder => OpenAndReadAsync(() => new FolderTarget(folder))).ToList();
-        if (options.Target is not null)
-        {
-            reads.Add(OpenAndReadAsync(openTarget));
-        }
-
+        reads.AddRange(options.All.Select(entry => OpenAndReadAsync(() => openTarget(entry.Target!))));
         await Task.WhenAll(reads);
 
         async Task OpenAndReadAsync(Func<IBackupTarget> open)

@@ -17,6 +17,9 @@ internal sealed class BackupDrives(string? dataDirectory)
 
     private const int MaxMounts = 64;
 
+    // The backups to several targets update the list at the same time.
+    private readonly Lock _lock = new();
+
     /// <summary>Finds the mount of a resolved path.</summary>
     public Func<string, BackupMount?> FindMount { get; init; } =
         path =>
@@ -36,8 +39,7 @@ internal sealed class BackupDrives(string? dataDirectory)
             return;
         }
 
-        var known = Read();
-        var missing = Array.FindAll(known, IsMissing);
+        var missing = Array.FindAll(Read(), IsMissing);
         if (!allowsUnmounted && FindProblem() is { } problem)
         {
             throw new BackupTargetException(
@@ -50,11 +52,7 @@ internal sealed class BackupDrives(string? dataDirectory)
         {
             // The store's own file system cannot be missing while the store is open.
             BackupMount[] used = current == FindMount(FolderView.Resolve(dataDirectory)) ? [] : [current];
-            BackupMount[] mounts = [.. known.Except(missing).Union(used).TakeLast(MaxMounts)];
-            if (!mounts.SequenceEqual(known))
-            {
-                Write(mounts);
-            }
+            Update(missing, used);
         }
 
         bool IsMissing(BackupMount former) =>
@@ -70,6 +68,19 @@ internal sealed class BackupDrives(string? dataDirectory)
             }
 
             return isEmpty ? MountCheck.FindProblem(path, others: []) : null;
+        }
+    }
+
+    private void Update(BackupMount[] missing, BackupMount[] used)
+    {
+        lock (_lock)
+        {
+            var known = Read();
+            BackupMount[] mounts = [.. known.Except(missing).Union(used).TakeLast(MaxMounts)];
+            if (!mounts.SequenceEqual(known))
+            {
+                Write(mounts);
+            }
         }
     }
 

@@ -4,7 +4,7 @@ using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Transfer.Backups;
 
-/// <summary>Runs a server's backups in the background, one at a time.</summary>
+/// <summary>Runs the backups of one <see cref="BackupLane"/> in the background, one at a time.</summary>
 internal sealed partial class BackupJobs : IAsyncDisposable
 {
     private readonly BackupRunner _work;

@@ -26,6 +26,7 @@ namespace BleepStore.Transfer.Backups;
 /// timelines/{run}.json           <see cref="TimelineLink"/>
 /// origins/{timeline}.json        <see cref="UnclaimedCopies"/>
 /// locks/{time}.{host}.{pid}.{id} <see cref="BackupLock"/>
+/// encryption/key, key-copy       <see cref="Targets.MasterKeyFile"/>, if the target is encrypted
 /// </code>
 /// </remarks>
 internal static partial class BackupLayout
@@ -37,6 +38,7 @@ internal static partial class BackupLayout
     public const string Links = "timelines";
     public const string Origins = "origins";
     public const string Locks = "locks";
+    public const string Probes = "probes";
     public const string Usage = "usage";
     public const string Catalog = "catalog";
     public const string PendingSuffix = ".pending";

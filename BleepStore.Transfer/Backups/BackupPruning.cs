@@ -12,11 +12,15 @@ internal sealed record PruneResult(
     IReadOnlyList<string> KeptForRootKey,
     int TimelineCount,
     long FreedBytes
-);
+)
+{
+    /// <summary>Why packs may still hold data that no snapshot uses, or null.</summary>
+    public string? Leftovers { get; init; }
+}
 
 /// <summary>
 /// Carries out a <see cref="RetentionPlan"/>. Deletes expired snapshots and unused files. Also compacts packs (files of object data) that
-/// are damaged or contain mostly unused data. Pruning can be interrupted at any point. Files newer than the latest snapshot are kept so that an
+/// are damaged or contain unused data. Pruning can be interrupted at any point. Files newer than the latest snapshot are kept so that an
 /// interrupted backup can resume.
 /// </summary>
 /// <param name="targetLock">The lock on the backup target, which must be acquired before the catalog is loaded. Null for a dry run.</param>
@@ -26,6 +30,10 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
     private readonly Dictionary<CatalogPack, PackMove> _moves = [];
     private long _freedBytes;
     private bool _hasFoundDamage;
+    private string? _leftovers;
+
+    /// <summary>True to remove all unused data. Otherwise, a pack is rewritten only if that frees half of it.</summary>
+    public bool CompactsFully { get; init; }
 
     /// <summary>Prunes a backup target as a standalone operation, without running a backup.</summary>
     public static async Task<PruneResult> PruneAsync(
@@ -51,7 +59,24 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
 
         using var catalog = new PackCatalog(repository);
         await catalog.LoadAsync(cancellationToken);
-        return await new BackupPruning(catalog, isDryRun ? null : targetLock).RunAsync(policy, cancellationToken);
+        var obstacle = await FindLockAsync(repository.Target, cancellationToken);
+        var pruning = new BackupPruning(catalog, isDryRun ? null : targetLock) { CompactsFully = obstacle is null };
+        var result = await pruning.RunAsync(policy, cancellationToken);
+        return result with { Leftovers = obstacle ?? result.Leftovers };
+    }
+
+    // A locked pack outlives its replacement, so rewriting it would remove nothing and take more space.
+    private static async Task<string?> FindLockAsync(IBackupTarget target, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var rule = target.Locks is { } locks ? await locks.FindDefaultAsync(cancellationToken) : null;
+            return rule is null ? null : "The target has a default retention.";
+        }
+        catch (BackupTargetException e)
+        {
+            return $"The target may have a default retention. {e.Message}";
+        }
     }
 
     /// <summary>Applies a retention policy.</summary>
@@ -104,7 +129,10 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
             plan.KeptForRootKey,
             plan.TimelineCount,
             _freedBytes
-        );
+        )
+        {
+            Leftovers = plan.KnowsAllReferences ? _leftovers : "A kept snapshot is corrupt, so it could need any file.",
+        };
     }
 
     private async Task MarkDamageAsync(RetentionPlan plan, CancellationToken cancellationToken)
@@ -166,8 +194,10 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
             }
 
             var needed = ListNeeded(plan, pack);
-            var isWorthKeeping =
-                !isDamaged && needed.Count > 0 && needed.Sum(entry => (long)entry.Length) >= pack.File.Length / 2;
+            var isFullEnough = CompactsFully
+                ? needed.Count == pack.Count
+                : needed.Sum(entry => (long)entry.Length) >= pack.File.Length / 2;
+            var isWorthKeeping = !isDamaged && needed.Count > 0 && isFullEnough;
 
             // The cache alone is no proof of what a pack holds.
             if (isWorthKeeping || !await catalog.ConfirmIndexAsync(pack, cancellationToken))
@@ -195,6 +225,7 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
             catch (BackupTargetException e) when (e.IsFull)
             {
                 // The deletions stand, and the next prune compacts the rest.
+                _leftovers = "The target is too full to rewrite them. Add space, and prune again.";
             }
         }
 

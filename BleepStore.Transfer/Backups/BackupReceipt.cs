@@ -73,7 +73,7 @@ internal sealed record BackupReceipt(string Snapshot, DateTimeOffset? LastSucces
         var receipt = new BackupReceipt(
             snapshot.Name,
             snapshot.Damaged == 0 ? snapshot.TakenAt : Parse(stored)?.LastSuccess,
-            (target as FolderTarget)?.Name
+            target.Folder
         );
         var value = JsonSerializer.Serialize(receipt, BackupJson.Default.BackupReceipt);
         await metadata.ExecuteAsync(

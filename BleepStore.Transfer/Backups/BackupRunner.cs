@@ -3,6 +3,7 @@ using BleepStore.Common;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
+using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Shared;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Content.Writing;
@@ -43,6 +44,8 @@ internal sealed class BackupRunner(
     TimeProvider time
 )
 {
+    private readonly SnapshotLocks _locks = new();
+
     /// <summary>Where the store keeps its metadata and object data. See <see cref="SnapshotSource"/>.</summary>
     public string Location { get; init; } = "";
 
@@ -61,6 +64,9 @@ internal sealed class BackupRunner(
 
     /// <summary>Null if unknown. The root key then counts as placed.</summary>
     public RootKeyOrigin? RootKeyOrigin { get; init; }
+
+    /// <summary>Reads the configuration that an encrypted target receives.</summary>
+    public Func<SavedConfiguration>? CollectConfiguration { get; init; }
 
     public StorageTiers Tiers { get; init; } = StorageTiers.None;
 
@@ -104,7 +110,7 @@ internal sealed class BackupRunner(
         await RejectOwnBucketAsync(target, cancellationToken);
         await using var targetLock = new BackupLock(repository, time, Jobs);
         await targetLock.AcquireAsync(cancellationToken);
-        await PrepareAsync(repository, cancellationToken);
+        await PrepareAsync(repository, progress, cancellationToken);
         var latest = (await repository.ListSnapshotsAsync(cancellationToken)).LastOrDefault();
         if (latest is not null && await repository.FindManifestAsync(latest, cancellationToken) is null)
         {
@@ -132,6 +138,7 @@ internal sealed class BackupRunner(
             ?? await Timelines.FindPrunedAsync(repository, metadata, location, cancellationToken)
             ?? (isFirst ? Timelines.First : run);
         var sequence = metadata.PublishedSequence;
+        settings = settings with { WithRootKey = settings.WithRootKey || (target.IsEncrypted && rootKey is not null) };
         var writer = new SnapshotWriter(catalog, run, parent, rootKey);
         var (manifest, outage) = await CopyAsync(catalog, writer, run, settings, progress, cancellationToken);
         var bootBase = await Timelines.ReadBootBaseAsync(metadata, manifest.HighestBoot, cancellationToken);
@@ -139,6 +146,7 @@ internal sealed class BackupRunner(
         manifest = manifest with
         {
             Source = new SnapshotSource(timeline, Environment.MachineName, location, sequence, bootBase, receipt),
+            Configuration = FindConfiguration(target, progress),
         };
 
         progress.Begin("finishing");
@@ -161,6 +169,7 @@ internal sealed class BackupRunner(
         }
 
         await AdoptEarlierSnapshotsAsync(repository, timeline, cancellationToken);
+        var lockFailure = await _locks.ExtendAsync(catalog, manifest, progress, cancellationToken);
         await parent.ReportAsync(progress, cancellationToken);
         var retention = settings.Keep is { } keep
             ? new RetentionPolicy(keep, manifest.Timeline)
@@ -172,10 +181,22 @@ internal sealed class BackupRunner(
         var keyFailure = await key.ReportAsync(manifest, writer.Needs, progress, cancellationToken);
 
         // The snapshot is written anyway, so that an outage or a missing key does not leave the other data unprotected.
-        var failure = outage is null
-            ? keyFailure
-            : $"Snapshot {manifest.Name} is incomplete. {outage} {keyFailure}".TrimEnd();
-        return failure is null ? manifest : throw new BackupTargetException(failure);
+        var incomplete = outage is null ? null : $"Snapshot {manifest.Name} is incomplete. {outage}";
+        var failure = string.Join(' ', new[] { incomplete, keyFailure, lockFailure }.OfType<string>());
+        return failure.Length == 0 ? manifest : throw new BackupTargetException(failure);
+    }
+
+    private SavedConfiguration? FindConfiguration(IBackupTarget target, CheckRun progress)
+    {
+        var configuration = target.IsEncrypted ? CollectConfiguration?.Invoke() : null;
+        if (configuration is { Skipped: [_, ..] skipped })
+        {
+            progress.AddLimitation(
+                $"the saved configuration lacks the empty, unreadable or large files {string.Join(", ", skipped)}"
+            );
+        }
+
+        return configuration;
     }
 
     private async Task RequirePresentAsync(
@@ -186,7 +207,7 @@ internal sealed class BackupRunner(
     {
         var target = repository.Target;
         var isEmpty = (await repository.ListSnapshotsAsync(cancellationToken)).IsEmpty;
-        if (target is FolderTarget)
+        if (target.Folder is not null)
         {
             Drives.RequireMounted(target.Name, isEmpty, settings.AllowsUnmounted);
         }
@@ -246,8 +267,9 @@ internal sealed class BackupRunner(
     }
 
     /// <summary>Claims a locked target, and cleans up after interrupted runs.</summary>
-    private async Task PrepareAsync(BackupRepository repository, CancellationToken cancellationToken)
+    private async Task PrepareAsync(BackupRepository repository, CheckRun progress, CancellationToken cancellationToken)
     {
+        await PrepareKeyAsync(repository.Target, progress, cancellationToken);
         await repository.ClaimAsync(metadata.StoreId, cancellationToken);
         await repository.Target.RemoveUnfinishedAsync(
             file => BackupLayout.IsBackupFile(file) && !file.StartsWith(BackupLayout.Locks, StringComparison.Ordinal),
@@ -255,6 +277,33 @@ internal sealed class BackupRunner(
         );
         await repository.SettleManifestsAsync(cancellationToken);
         repository.Mirrors.Mode = MirrorMode.Repair;
+    }
+
+    private async Task PrepareKeyAsync(IBackupTarget target, CheckRun progress, CancellationToken cancellationToken)
+    {
+        if (target.Key is not { } key)
+        {
+            return;
+        }
+
+        if (
+            key.HasPassword
+            && await ServerFeatures.FindOldServerAsync(metadata, ServerFeatures.SafeDefaults, cancellationToken)
+                is { } old
+        )
+        {
+            throw new BackupTargetException(
+                $"The server {old.Name} runs a release without encrypted backups. Upgrade every server of the store."
+            );
+        }
+
+        foreach (var file in await key.PrepareAsync(cancellationToken))
+        {
+            var detail = $"{file} was missing or corrupt, and was replaced with its other copy";
+            progress.Report(
+                new Finding(FindingKind.RecordInconsistent, ObjectLocation.Unknown, detail, IsRepaired: true)
+            );
+        }
     }
 
     // Verifies that the snapshot's files still exist. A run can take hours, and the lock does not stop cleanup scripts or lifecycle rules
@@ -381,7 +430,7 @@ internal sealed class BackupRunner(
     /// </summary>
     private async Task RejectOwnBucketAsync(IBackupTarget target, CancellationToken cancellationToken)
     {
-        var probe = $"probes/{RandomNumberGenerator.GetHexString(32, lowercase: true)}";
+        var probe = $"{BackupLayout.Probes}/{RandomNumberGenerator.GetHexString(32, lowercase: true)}";
         if (target.ObjectOf(probe) is not var (bucket, key))
         {
             return;

@@ -6,16 +6,14 @@ using BleepStore.Transfer.Backups.Targets;
 namespace BleepStore.Transfer.Backups;
 
 /// <summary>
-/// Starts a backup every <c>backup.interval</c> on the maintenance leader, the one server that runs background maintenance. The interval is
-/// measured from this store's latest snapshot in the backup target, so a restart neither repeats nor delays a backup.
+/// Starts the backups of each target at its interval on the maintenance leader, the one server that runs background maintenance. The interval
+/// is measured from this store's latest snapshot in the target, so a restart neither repeats nor delays a backup.
 /// </summary>
 internal sealed partial class BackupSchedule(
-    BackupJobs jobs,
+    BackupLanes lanes,
     BackupRunner work,
-    BackupStatus status,
     BackupDamage damage,
-    BackupOptions options,
-    Func<IBackupTarget> openTarget,
+    TargetOpener openTarget,
     Heartbeat heartbeat,
     JobRunner runner,
     TimeProvider time,
@@ -25,45 +23,53 @@ internal sealed partial class BackupSchedule(
     // A backup reports its progress after each blob.
     private const double MaxBlobBytes = 5L << 30;
 
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
+        Task.WhenAll(
+            lanes
+                .All.Where(lane => lane.Options.IsScheduled)
+                .Select(lane => runner.RunAsync(CreateJob(lane), stoppingToken))
+        );
+
     // The maximum time between checks of the backup target. Within this time, the schedule notices an unavailable target, a clock change or
     // a leadership change.
-    private readonly TimeSpan _retryDelay = Min(options.Interval, TimeSpan.FromMinutes(5));
+    private static TimeSpan RetryDelayOf(BackupOptions options) => Min(options.Interval, TimeSpan.FromMinutes(5));
 
-    private TimeSpan _wait;
-
-    protected override Task ExecuteAsync(CancellationToken stoppingToken)
+    private Job CreateJob(BackupLane lane)
     {
-        var job = Job.Every("backup", _retryDelay, StepAsync) with
+        var (options, status, _) = lane;
+        var retryDelay = RetryDelayOf(options);
+        var wait = TimeSpan.Zero;
+        return Job.Every("backup", retryDelay, StepAsync) with
         {
-            GetInterval = () => _wait,
-            Retry = new Backoff(_retryDelay, _retryDelay),
+            GetInterval = () => wait,
+            Retry = new Backoff(retryDelay, retryDelay),
             Leadership = heartbeat,
             OnStandby = () => status.SetLeader(isLeader: false),
             StallLimit =
                 TimeSpan.FromHours(1) + TimeSpan.FromSeconds(options.Rate > 0 ? MaxBlobBytes / options.Rate : 0),
             LogFailure = error => Log.NotStarted(logger, error.Message),
         };
-        return options.IsScheduled ? runner.RunAsync(job, stoppingToken) : Task.CompletedTask;
-    }
 
-    private async Task StepAsync(CancellationToken cancellationToken)
-    {
-        try
+        async Task StepAsync(CancellationToken cancellationToken)
         {
-            status.SetLeader(isLeader: true);
-            _wait = await RunIfDueAsync(cancellationToken);
-        }
-        catch (Exception e) when (!cancellationToken.IsCancellationRequested)
-        {
-            status.RecordTargetDown(e.Message);
-            throw;
+            try
+            {
+                status.SetLeader(isLeader: true);
+                wait = await RunIfDueAsync(lane, cancellationToken);
+            }
+            catch (Exception e) when (!cancellationToken.IsCancellationRequested)
+            {
+                status.RecordTargetDown(e.Message);
+                throw;
+            }
         }
     }
 
     /// <summary>Returns how long to wait before checking again.</summary>
-    private async Task<TimeSpan> RunIfDueAsync(CancellationToken cancellationToken)
+    private async Task<TimeSpan> RunIfDueAsync(BackupLane lane, CancellationToken cancellationToken)
     {
-        await using var target = openTarget();
+        var (options, status, jobs) = lane;
+        await using var target = openTarget(options.Target!);
         status.RecordReceipt(await work.FindReceiptAsync(target, cancellationToken));
         if (await work.FindLatestAsync(target, cancellationToken) is { } latest)
         {
@@ -76,16 +82,16 @@ internal sealed partial class BackupSchedule(
             await jobs.CheckReplacementAsync(target, latest, cancellationToken);
             if (isRecent)
             {
-                return Min(options.Interval - age, _retryDelay);
+                return Min(options.Interval - age, RetryDelayOf(options));
             }
         }
 
         await jobs.TryStartAsync(
-            openTarget(),
+            openTarget(options.Target!),
             new BackupSettings(options.Keep == 0 ? null : options.Keep, BytesPerSecond: options.Rate, IsScheduled: true)
         );
         await jobs.Slot.SuperviseAsync(cancellationToken);
-        return _retryDelay;
+        return RetryDelayOf(options);
     }
 
     private static TimeSpan Min(TimeSpan x, TimeSpan y) => x < y ? x : y;

@@ -4,16 +4,14 @@ using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Transfer.Backups;
 
-/// <summary>Tracks backup age and failures for <c>/health</c> and <c>/metrics</c>. Thread-safe.</summary>
-internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : IHealthCondition
+/// <summary>Tracks the backup age and failures of one <see cref="BackupLane"/> for <c>/health</c> and <c>/metrics</c>. Thread-safe.</summary>
+internal sealed class BackupStatus(BackupOptions options, TimeProvider time)
 {
     // Keeps a backup's own duration from making a short schedule overdue.
     private static readonly TimeSpan Slack = TimeSpan.FromMinutes(5);
 
     private readonly Lock _lock = new();
     private volatile State _state = new();
-
-    public string Name => "backup";
 
     // The finding names it, because the operator's shell may lack the server's settings.
     private string ScheduledTarget =>
@@ -33,11 +31,7 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
     /// successful backup to another target cannot hide a failing schedule.
     /// </summary>
     public bool Tracks(string target) =>
-        !options.IsScheduled
-        || (
-            BackupTargets.IsValid(options.Target)
-            && BackupTargets.Normalize(options.Target) == BackupTargets.Normalize(target)
-        );
+        !options.HasSchedule || (options.IsScheduled && BackupTargets.AreSame(options.Target, target));
 
     /// <summary>Records a run that wrote a snapshot, and met no outage.</summary>
     /// <param name="hasUnmarkedDamage">True if it found damage in the target that <see cref="BackupDamage"/> does not report.</param>
@@ -202,7 +196,7 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
             ?
             [
                 StatusKinds.BackupOverdue.Create(
-                    "No backup has completed in more than two backup intervals (backup.interval)."
+                    $"No backup has completed in more than two backup intervals ({options.Section}.interval)."
                 ) with
                 {
                     Action = StatusAction.Run("Run", "backup", ScheduledTarget),

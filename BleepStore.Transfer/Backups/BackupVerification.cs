@@ -8,6 +8,8 @@ namespace BleepStore.Transfer.Backups;
 /// <summary>Reads all data that the snapshots need. For each snapshot, reports the objects that cannot be restored.</summary>
 internal sealed class BackupVerification(BackupRepository repository)
 {
+    private IReadOnlyList<string> DamagedKeyFiles => repository.Target.Key?.DamagedFiles ?? [];
+
     /// <summary>Verifies every snapshot, and marks the damage for the status and the next backup. Never deletes or replaces backup data.</summary>
     /// <param name="mustRemember">True to fail if the marks cannot be written.</param>
     public async Task RunAsync(bool mustRemember, CheckRun progress, CancellationToken cancellationToken)
@@ -58,7 +60,7 @@ internal sealed class BackupVerification(BackupRepository repository)
 
         repository.Reading = [];
         ReportFiles(catalog, progress);
-        if (catalog.Packs.Any(pack => catalog.ListSalvaged(pack).Count > 0))
+        if (DamagedKeyFiles.Count > 0 || catalog.Packs.Any(pack => catalog.ListSalvaged(pack).Count > 0))
         {
             damaged.UnionWith(names.TakeLast(1));
         }
@@ -154,7 +156,7 @@ internal sealed class BackupVerification(BackupRepository repository)
             );
         }
 
-        foreach (var file in repository.Mirrors.Damaged)
+        foreach (var file in repository.Mirrors.Damaged.Concat(DamagedKeyFiles))
         {
             var detail = $"{file} is missing or corrupt, but its other copy is intact";
             progress.Report(new Finding(FindingKind.RecordInconsistent, ObjectLocation.Unknown, detail));

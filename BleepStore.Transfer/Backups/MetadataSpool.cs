@@ -32,6 +32,8 @@ internal sealed class MetadataSpool : IBackupTarget
 
     public TransferLine Line => _target.Line;
 
+    public TargetKey? Key => _target.Key;
+
     public async ValueTask<int?> ReadAsync(
         string name,
         long offset,

@@ -6,7 +6,6 @@ namespace BleepStore.Transfer.Backups;
 internal sealed class PackReader(BackupRepository repository)
 {
     private const int IndexReadAheadBytes = 4096;
-    private const int BlockBytes = 4096;
 
     // A drive can take seconds for each failed read. Isolating one bad block of a pack takes 13.
     private const int MaxFailedReads = 128;
@@ -61,12 +60,13 @@ internal sealed class PackReader(BackupRepository repository)
             catch (MediaErrorException)
             {
                 part.Span.Clear();
-                var firstBlock = range.Start / BlockBytes;
-                var lastBlock = (range.End - 1) / BlockBytes;
+                var blockBytes = repository.Target.BlockBytes;
+                var firstBlock = range.Start / blockBytes;
+                var lastBlock = (range.End - 1) / blockBytes;
                 failures++;
                 if (failures <= MaxFailedReads && firstBlock < lastBlock)
                 {
-                    var middle = (firstBlock + lastBlock + 1) / 2 * BlockBytes;
+                    var middle = (firstBlock + lastBlock + 1) / 2 * blockBytes;
                     ranges.Enqueue((range.Start, middle));
                     ranges.Enqueue((middle, range.End));
                 }

@@ -67,6 +67,9 @@ internal sealed record SnapshotManifest
     /// <summary>The copy of the store that wrote the snapshot. Null in format 1.</summary>
     public SnapshotSource? Source { get; init; }
 
+    /// <summary>Null unless the target is encrypted.</summary>
+    public SavedConfiguration? Configuration { get; init; }
+
     /// <summary>The SHA-256 of all other fields. Null in format 1.</summary>
     public string? Checksum { get; init; }
 

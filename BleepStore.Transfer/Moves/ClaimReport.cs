@@ -6,7 +6,7 @@ namespace BleepStore.Transfer.Moves;
 /// <summary>What a <see cref="StoreClaim"/> has changed, or would change in a dry run.</summary>
 /// <param name="PrimaryStorage">True if the primary storage needed a claim.</param>
 /// <param name="Tiers">The tiers that needed a claim.</param>
-/// <param name="Backups">Null if the store has never been a copy, or if <c>backup.target</c> is not set.</param>
+/// <param name="Backups">The first configured target. Null if there is none, or if the store has never been a copy.</param>
 /// <param name="AdoptsBackups">True if the store adopts its earlier snapshots in any target, at its next backup there.</param>
 internal sealed record ClaimReport(
     bool DryRun,
@@ -17,6 +17,10 @@ internal sealed record ClaimReport(
     AdoptionPreview? Backups
 )
 {
+    /// <summary>The further targets of <c>backup.targets</c>, if any.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public AdoptionPreview[]? OtherBackups { get; init; }
+
     /// <summary>True if a destination needs a verification after this claim or an earlier one.</summary>
     public bool HasUnverifiedReplicas { get; init; }
 

@@ -25,7 +25,7 @@ internal sealed partial class StoreClaim(
     ExpirationHold expiration,
     BackupRunner backups,
     BackupOptions backupOptions,
-    Func<IBackupTarget> openTarget,
+    TargetOpener openTarget,
     TimeProvider time,
     ILogger<StoreClaim> logger,
     MetadataSnapshots? snapshots = null
@@ -82,15 +82,22 @@ internal sealed partial class StoreClaim(
         var wasUnverified = await metadata
             .EnumerateProgressAsync(cancellationToken)
             .AnyAsync(entry => entry.Progress is { NeedsVerification: true, IsRemoved: false }, cancellationToken);
+        var adoptions = new List<AdoptionPreview>();
+        foreach (var target in origin is null ? [] : backupOptions.All)
+        {
+            adoptions.Add(await AdoptBackupsAsync(origin!, target, isDryRun, cancellationToken));
+        }
+
         return new ClaimReport(
             isDryRun,
             needsPrimary,
             [.. heldTiers.Select(tier => tier.Name)],
             [.. destinations.Select(Describe)],
             AdoptsBackups: origin is not (null or { Cause: CopyCause.Restored, Snapshots: [] }),
-            await AdoptBackupsAsync(origin, isDryRun, cancellationToken)
+            adoptions.FirstOrDefault()
         )
         {
+            OtherBackups = adoptions.Count > 1 ? [.. adoptions.Skip(1)] : null,
             HasUnverifiedReplicas = destinations.Count > 0 || wasUnverified,
             ResumesExpiration = holdsExpiration,
             LeavesTiers = tiers.All.Any(tier => tier.IsLeftToOriginal),
@@ -172,12 +179,12 @@ internal sealed partial class StoreClaim(
     )
     {
         var folders = await BackupReceipt.ListFoldersAsync(metadata, cancellationToken);
-        var targets = folders.Select(folder => (Func<IBackupTarget>)(() => new FolderTarget(folder)));
-        try
+        BackupTargetException? failure = null;
+        foreach (var name in backupOptions.All.Select(entry => entry.Target!).Concat(folders))
         {
-            foreach (var open in backupOptions.Target is null ? targets : targets.Prepend(openTarget))
+            try
             {
-                await using var target = open();
+                await using var target = openTarget(name);
                 var repository = new BackupRepository(target);
                 if (await PartialAdoption.IsTargetOfAsync(repository, salvaged, cancellationToken))
                 {
@@ -190,10 +197,19 @@ internal sealed partial class StoreClaim(
                     return await PartialAdoption.ListAsync(repository, salvaged, preview.Adopted, cancellationToken);
                 }
             }
+            catch (BackupTargetException e)
+            {
+                // The snapshot may be in another target.
+                failure ??= e;
+            }
         }
-        catch (BackupTargetException e)
+
+        if (failure is not null)
         {
-            throw new ClaimException($"Nothing was claimed. Failed to list the backups to adopt. {e.Message}", e);
+            throw new ClaimException(
+                $"Nothing was claimed. Failed to list the backups to adopt. {failure.Message}",
+                failure
+            );
         }
 
         throw new ClaimException(
@@ -202,20 +218,17 @@ internal sealed partial class StoreClaim(
         );
     }
 
-    private async Task<AdoptionPreview?> AdoptBackupsAsync(
-        CopyOrigin? origin,
+    private async Task<AdoptionPreview> AdoptBackupsAsync(
+        CopyOrigin origin,
+        BackupOptions settings,
         bool isDryRun,
         CancellationToken cancellationToken
     )
     {
-        if (origin is null || backupOptions.Target is not { } name)
-        {
-            return null;
-        }
-
+        var name = settings.Target!;
         try
         {
-            await using var target = openTarget();
+            await using var target = openTarget(name);
             var own = (await backups.FindLatestAsync(target, cancellationToken))?.Timeline;
             var repository = new BackupRepository(target);
             var adoption = new TimelineAdoption(repository, metadata, origin);
@@ -225,13 +238,13 @@ internal sealed partial class StoreClaim(
                 await UnclaimedCopies.RemoveAsync(repository, own, cancellationToken);
             }
 
-            var preview = await adoption.PreviewAsync(own, backupOptions.Keep, cancellationToken);
+            var preview = await adoption.PreviewAsync(own, settings.Keep, cancellationToken);
             return preview with { WasAdopted = origin.ClaimedBy == ownership.Clones.Home.Value };
         }
         catch (BackupTargetException e)
         {
             // The next backup to the target adopts the snapshots too.
-            return new AdoptionPreview(name, backupOptions.Keep, Adopted: [], Expiring: []) { Error = e.Message };
+            return new AdoptionPreview(name, settings.Keep, Adopted: [], Expiring: []) { Error = e.Message };
         }
     }
 

@@ -25,11 +25,12 @@ internal static class BackupLocations
         string name,
         BleepStoreOptions options,
         IReadOnlyDictionary<string, string> environment,
+        string? password,
         Func<S3Access> access
     )
     {
         BackupTargets.RequireNoOverlap(name, new DiskLocations(options).All);
         FolderView.RequireLasting(name, environment);
-        return BackupTargets.Open(name, access);
+        return BackupTargets.Open(name, access, password);
     }
 }

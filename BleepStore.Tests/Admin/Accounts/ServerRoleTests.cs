@@ -88,6 +88,7 @@ public sealed class ServerRoleTests(TeamSite site) : IClassFixture<TeamSite>
     [InlineData("target", "'/var/empty/elsewhere'")]
     [InlineData("keep", "1")]
     [InlineData("with_root_key", "true")]
+    [InlineData("password", "\"\"")]
     [InlineData("allow_unmounted", "true")]
     [InlineData("endpoint_url", "'http://127.0.0.1:1'")]
     public async Task An_administrator_cannot_choose_the_options_of_a_backup(string field, string value)

@@ -74,6 +74,8 @@ public sealed class AlertAndDashboardTests
         ("CorruptData", "bleepstore_corrupt_blobs_total", "", "1x90", "0x80 1x9"),
         ("BackupFailed", "bleepstore_backup_last_run_failed", "", "0x90", "1x90"),
         ("BackupOverdue", "bleepstore_backup_age_seconds", "instance='leader'", "86400+60x90", "172800+60x90"),
+        ("BackupOverdue", "bleepstore_backup_age_seconds", "target='weekly'", "900000+60x90", "900000+60x90"),
+        ("BackupOverdue", "bleepstore_backup_interval_seconds", "target='weekly'", "604800x90", "604800x90"),
         ("BackupOverdue", "bleepstore_backup_age_seconds", "instance='former-leader'", "900000+60x90", "900000+60x90"),
         ("EventBacklog", "bleepstore_queue_pending", "instance='a'", "6000x90", "20000x90"),
         ("EventBacklog", "bleepstore_queue_pending", "instance='b'", "6000x90", "20000x90"),

@@ -4,6 +4,14 @@ namespace BleepStore.Tests.Deployment.Kubernetes;
 public sealed class ChartSettingsTests(KubernetesApi api) : IClassFixture<KubernetesApi>
 {
     private const string Target = "config: {backup: {target: /mnt}}";
+    private const string Entries = """
+        backup:
+          existingClaim: a
+          passwordSecret: all
+          targets:
+            - {interval: 6h, existingClaim: b}
+            - {interval: 7d, keep: 4, passwordSecret: own, s3: {url: 's3://c', endpoint: 'https://d', existingSecret: e}}
+        """;
     private const string Monitor = "monitoring: {serviceMonitor: {enabled: true}}";
 
     [Theory]
@@ -15,6 +23,13 @@ public sealed class ChartSettingsTests(KubernetesApi api) : IClassFixture<Kubern
     [InlineData(Target + "\ndefaultsVersion: null\nbackup: {interval: 6h, keep: 30}", @"interval: 6h\s+target: /mnt")]
     [InlineData("backup: {existingClaim: a}", @"interval: 1d\s+keep: 30\s+target: /app/backup")]
     [InlineData("backup: {existingClaim: a, keep: 5}\nconfig: {backup: {keep: 0}}", @"keep: 0\s+target: /app/backup")]
+    [InlineData(Entries, @"keep: 30\s+password_file: /app/secrets/all/password\s+target: /app/backup\s")]
+    [InlineData(Entries, @"- interval: 6h\s+target: /app/backups/b\s+- access_key_id_file: /app/secrets/e/access-key")]
+    [InlineData(
+        Entries,
+        @"endpoint_url: https://d\s+interval: 7d\s+keep: 4\s+password_file: /app/secrets/own/password"
+    )]
+    [InlineData(Entries, @"(?s)/app/secrets/all, .*/app/secrets/e, .*/app/secrets/own, .*mountPath: /app/backups/b}")]
     [InlineData(
         "ingress: {s3: {host: a.example, virtualHosts: true}}\nconfig: {server: {domains: 'b.example, c.example'}}",
         @"domains:\s+- b.example\s+- c.example\s+- a.example"

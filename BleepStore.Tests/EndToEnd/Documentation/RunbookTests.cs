@@ -48,11 +48,10 @@ public sealed class RunbookTests
         (
         @ operate/backup.md Back up to S3
         )
-        mkdir -p /etc/cron.d
-        @ operate/backup.md Back up to two targets
-        read -r _ _ _ _ _ user job < /etc/cron.d/bleepstore-backup
-        env -i -C / DOTNET_ROOT="$DOTNET_ROOT" AWS_EC2_METADATA_DISABLED=true /usr/sbin/runuser -u "$user" -- "$job"
-        [[ $(mc ls old/backups/store/snapshots/ | grep -c json) == 2 ]]
+        install -o bleepstore -m 600 /dev/null backup.password
+        @ operate/backup.md Encrypt backups
+        [[ -s /mnt/backups/encrypted/encryption/key ]]
+        bleepstore backup /mnt/backups/store
         @ reference/status.md Run the restart check
         @ operate/upgrading.md Before the upgrade
         @ operate/upgrading.md During the upgrade
@@ -201,7 +200,7 @@ public sealed class RunbookTests
 
     [Fact]
     public Task A_backup_restores_objects_a_bucket_and_a_store_with_or_without_its_key() =>
-        RunAsync(Assign("SCHEDULE", Guide.ListBlocks("operate/backup.md", "yaml").Single()) + Backups);
+        RunAsync(Assign("SCHEDULE", Guide.ListBlocks("operate/backup.md", "yaml").First()) + Backups);
 
     [Fact]
     public Task A_store_recovers_from_a_removed_account_and_from_lost_metadata_or_storage() => RunAsync(Disasters);

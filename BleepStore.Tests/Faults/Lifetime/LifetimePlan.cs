@@ -54,6 +54,9 @@ internal sealed record LifetimePlan(int Seed, Layout Layout, Features Features, 
     /// <summary>True for the seeds 8 to 15, 24 to 31 and so on. Drawing it would change the steps of the seeds that have found faults.</summary>
     public bool Compresses => Seed / 8 % 2 == 1;
 
+    /// <summary>True for every third seed, so that each layout has both kinds of target.</summary>
+    public bool EncryptsBackups => Seed % 3 == 1;
+
     public string Name => IsTour ? $"tour {Seed}" : $"seed {Seed}";
 
     /// <summary>Only the seeds that leave 3 when divided by 4 need PostgreSQL.</summary>

@@ -25,6 +25,9 @@ internal sealed record SiteSettings(Layout Layout, string Home, string Database)
 
     public string BackupTarget { get; init; } = "";
 
+    /// <summary>Null for an unencrypted target.</summary>
+    public string? BackupPassword { get; init; }
+
     public string RootSecret { get; init; } = "the-first-root-secret";
 
     /// <summary>The users that the file declares.</summary>
@@ -78,6 +81,11 @@ internal sealed record SiteSettings(Layout Layout, string Home, string Database)
             ["backup.target"] = BackupTarget,
             ["scrub.rate"] = "0",
         };
+        if (BackupPassword is not null)
+        {
+            keys["backup.password"] = BackupPassword;
+        }
+
         AddMetadata(keys, postgres);
         AddStorage(keys, outside);
         foreach (var (index, user) in Users.Index())

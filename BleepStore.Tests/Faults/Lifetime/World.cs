@@ -175,6 +175,7 @@ internal sealed class World : IAsyncDisposable
             BlobPrefix = NewName("blobs") + "/",
             TierLocation = NewTierLocation(),
             BackupTarget = NewPath("backups"),
+            BackupPassword = Plan.EncryptsBackups ? "the-backup-password" : null,
             EncryptsByDefault = false,
         };
 

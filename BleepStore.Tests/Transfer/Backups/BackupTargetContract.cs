@@ -142,6 +142,92 @@ public sealed class FolderTargetTests : BackupTargetContract
     }
 }
 
+/// <summary>The contract through the encryption.</summary>
+public sealed class EncryptedTargetContractTests : BackupTargetContract
+{
+    private readonly InterruptedTarget _provider = new();
+
+    public override async ValueTask InitializeAsync()
+    {
+        var target = new EncryptableTarget(_provider, "password");
+        Target = target;
+        await target.Key.PrepareAsync(Token);
+    }
+
+    public override async ValueTask DisposeAsync()
+    {
+        await base.DisposeAsync();
+        await _provider.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task Every_range_of_files_around_the_frame_size_is_read_back()
+    {
+        const int frame = FileCipher.PlainFrameBytes;
+        int[] edges = [0, 1, frame - 1, frame, frame + 1, 2 * frame, (3 * frame) + 5];
+        foreach (var length in edges)
+        {
+            var content = TestBucket.Bytes(length);
+            await Target.WriteAsync("packs/a", content, Token);
+            (await Target.ListAsync("packs", Token).SingleAsync(Token)).Length.ShouldBe(length);
+            foreach (var offset in edges.Where(offset => offset <= length))
+            {
+                foreach (var buffer in edges[1..].Select(count => new byte[count]))
+                {
+                    var read = await Target.ReadAsync("packs/a", offset, buffer, Token);
+                    buffer[..read!.Value].ShouldBe(content[offset..Math.Min(length, offset + buffer.Length)]);
+                }
+            }
+        }
+    }
+
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(FileCipher.FrameBytes + 100, 1)]
+    [InlineData((2 * FileCipher.FrameBytes) - 1, 1)]
+    public async Task A_flipped_bit_costs_only_its_frame(int position, int frame)
+    {
+        var content = TestBucket.Bytes(20_000);
+        await Target.WriteAsync("packs/a", content, Token);
+
+        _provider.Files["packs/a"][position] ^= 1;
+
+        Array.Clear(content, frame * FileCipher.PlainFrameBytes, FileCipher.PlainFrameBytes);
+        (await ReadAllAsync("packs/a")).ShouldBe(content);
+    }
+
+    [Fact]
+    public async Task A_renamed_or_truncated_file_does_not_pass_as_another()
+    {
+        var content = TestBucket.Bytes(20_000);
+        await Target.WriteAsync("packs/a", content, Token);
+        var stored = _provider.Files["packs/a"];
+
+        await _provider.WriteAsync("packs/b", stored, Token);
+        await _provider.WriteAsync("packs/a", stored.AsMemory(0, FileCipher.FrameBytes), Token);
+
+        (await ReadAllAsync("packs/b")).ShouldBe(new byte[content.Length]);
+        (await ReadAllAsync("packs/a")).ShouldBe([.. content[..FileCipher.PlainFrameBytes], 0]);
+    }
+
+    [Fact]
+    public async Task The_same_content_is_never_stored_as_the_same_bytes()
+    {
+        await Target.WriteAsync("packs/a", new byte[100], Token);
+        var first = _provider.Files["packs/a"];
+
+        await Target.WriteAsync("packs/a", new byte[100], Token);
+
+        _provider.Files["packs/a"][^50..].ShouldNotBe(first[^50..]);
+    }
+
+    private async Task<byte[]> ReadAllAsync(string name)
+    {
+        var buffer = new byte[30_000];
+        return buffer[..(await Target.ReadAsync(name, 0, buffer, Token))!.Value];
+    }
+}
+
 /// <summary>The contract on an S3 server.</summary>
 public sealed class S3TargetTests : BackupTargetContract
 {

@@ -1,3 +1,6 @@
+using System.Diagnostics.CodeAnalysis;
+using BleepStore.Maintenance.Settings;
+
 namespace BleepStore.Transfer.Backups.Targets;
 
 /// <summary>Opens a backup target by name: <c>s3://bucket/prefix</c> or a folder.</summary>
@@ -9,9 +12,27 @@ internal static class BackupTargets
     /// <param name="access">
     /// Provides the S3 connection settings. It is called only for S3 targets, so that a folder target does not load the AWS SDK.
     /// </param>
+    /// <param name="password">Null or empty for an unencrypted target.</param>
+    /// <param name="ask">Asks for the password if the target turns out to need one.</param>
     /// <exception cref="BackupTargetException">The name is invalid.</exception>
-    public static IBackupTarget Open(string name, Func<S3Access> access) =>
-        IsS3(name) ? new S3Target(name, access()) : new FolderTarget(Normalize(name));
+    [SuppressMessage("Reliability", "CA2000", Justification = "The result owns the target that it wraps.")]
+    public static EncryptableTarget Open(
+        string name,
+        Func<S3Access> access,
+        string? password = null,
+        Func<string>? ask = null
+    )
+    {
+        IBackupTarget target = IsS3(name) ? new S3Target(name, access()) : new FolderTarget(Normalize(name));
+        return password is "" ? new(target, password: null) : new(target, password, ask);
+    }
+
+    /// <summary>Returns a target's entry in <c>backup.targets</c>, or else the section itself.</summary>
+    public static BackupOptions SettingsOf(string name, BackupOptions section) =>
+        section.Targets.FirstOrDefault(entry => AreSame(entry.Target, name)) ?? section;
+
+    public static bool AreSame(string? configured, string name) =>
+        configured is not null && IsValid(configured) && IsValid(name) && Normalize(configured) == Normalize(name);
 
     /// <summary>Removes any trailing slash from the name, and converts a folder name to an absolute path.</summary>
     /// <exception cref="BackupTargetException">The name is invalid.</exception>
@@ -21,7 +42,12 @@ internal static class BackupTargets
         : throw new BackupTargetException($"Invalid backup target '{name}'. Specify a folder or s3://BUCKET/PREFIX.");
 
     public static bool IsValid(string name) =>
-        IsS3(name) || (name.Length > 0 && !name.Contains("://", StringComparison.Ordinal));
+        IsS3(name)
+        || (
+            name.Length > 0
+            && !name.Contains("://", StringComparison.Ordinal)
+            && !name.Contains('\0', StringComparison.Ordinal)
+        );
 
     /// <summary>Rejects a folder that contains, or is inside, one of the store's directories.</summary>
     /// <exception cref="BackupTargetException">The folders overlap.</exception>

@@ -29,6 +29,8 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
 
     public string Name => _root;
 
+    public string Folder => _root;
+
     public TransferLine Line { get; init; } = new(TransferLimits.Command, TimeProvider.System);
 
     private long SliceBytes =>

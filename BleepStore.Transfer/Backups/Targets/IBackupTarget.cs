@@ -14,6 +14,21 @@ internal interface IBackupTarget : IAsyncDisposable
     /// <summary>Limits and reports the target's traffic.</summary>
     TransferLine Line { get; }
 
+    /// <summary>The path of a folder target, or null for other targets.</summary>
+    string? Folder => null;
+
+    /// <summary>Null if the target cannot be encrypted.</summary>
+    TargetKey? Key => null;
+
+    /// <summary>True if the target's files are encrypted, or will be by its first backup.</summary>
+    bool IsEncrypted => Key is { HasPassword: true };
+
+    /// <summary>Null if the target cannot have Object Lock.</summary>
+    ILockableFiles? Locks => null;
+
+    /// <summary>The size of the ranges of a file that a media error makes unreadable.</summary>
+    int BlockBytes => 4096;
+
     /// <summary>Sets a check that must pass before a write or deletion follows a failed request or a wait for its turn, or none for null.</summary>
     void GuardChanges(Func<CancellationToken, Task>? check) { }
 
@@ -49,6 +64,10 @@ internal interface IBackupTarget : IAsyncDisposable
         CancellationToken cancellationToken
     ) => DeleteAsync(name, cancellationToken);
 }
+
+/// <summary>Opens a target with a server's credentials and password for it, without any I/O.</summary>
+/// <exception cref="BackupTargetException">The name is invalid, or there are no credentials.</exception>
+internal delegate IBackupTarget TargetOpener(string name);
 
 /// <summary>The name and size of a file in a backup target.</summary>
 /// <param name="Version">A value that changes when the file is rewritten, or empty if it is unknown.</param>

@@ -4,6 +4,7 @@ using Amazon.Runtime;
 using Amazon.Runtime.Internal.Endpoints.StandardLibrary;
 using Amazon.S3;
 using BleepStore.Common;
+using BleepStore.Maintenance.Settings;
 using BleepStore.Storage.Aws;
 using BleepStore.Storage.CloudCredentials;
 
@@ -57,6 +58,15 @@ internal sealed record S3Access(string? EndpointUrl, string? Region, AWSCredenti
         {
             throw new BackupTargetException(e.Message, e);
         }
+    }
+
+    /// <summary>Takes what a backup target's settings lack from the environment variables or the AWS profile.</summary>
+    /// <exception cref="BackupTargetException">The profile is missing or unreadable.</exception>
+    public static S3Access Read(BackupOptions settings, IReadOnlyDictionary<string, string> environment)
+    {
+        var access = Read(settings.EndpointUrl, settings.Region, settings.UseManagedIdentity, environment);
+        var keys = AwsCredentials.FromKeys(settings.AccessKeyId, settings.SecretAccessKey, sessionToken: null);
+        return access with { Credentials = keys ?? access.Credentials };
     }
 
     /// <summary>Creates a client without sending a request.</summary>

@@ -40,11 +40,14 @@ internal sealed class S3Target : IBackupTarget
         _client = access.Connect(Timeout.InfiniteTimeSpan, retries: 0, bufferBytes: SendBufferBytes);
         _requests = new S3Requests(Line);
         _uploads = new S3Uploads(_client, _bucket, _requests);
+        Locks = new S3Locks(_client, _bucket, _prefix, _requests);
     }
 
     public string Name { get; }
 
     public TransferLine Line { get; }
+
+    public ILockableFiles Locks { get; }
 
     public (string Bucket, string Key)? ObjectOf(string name) => (_bucket, _prefix + name);
 

@@ -63,13 +63,27 @@ export function checks({ admin, session, signal }) {
   );
 }
 
+function describeSchedule({ schedule, problem, last_success: last }, details) {
+  const [state, tone] = schedule ? ['On', 'good'] : ['Off'];
+  return {
+    badge: problem ? badge('Failing', 'bad') : badge(state, tone),
+    text: [
+      schedule && `Every ${schedule.interval} to ${schedule.target}.`,
+      details,
+      problem,
+      last && `Last completed ${date(last)}.`,
+    ],
+  };
+}
+
 export async function backups({ admin, session, signal }) {
   const { settings } = await admin('GET', '/admin/config', { signal }),
     set = name => settings[name]?.value || undefined;
+  const { targets } = await admin('GET', '/admin/backup', { signal });
   let latest = {};
   // Only root may choose a target or options.
   const startConfigured = () => {
-    const target = set('backup.target');
+    const target = set('backup.target') ?? set('backup.targets.0.target');
     if (!target) throw new Error('No backup target is configured. Set backup.target in the configuration.');
     const send = () => admin('POST', '/admin/backup', { body: { target } });
     return ask({ title: 'Back up now', text: `Writes a snapshot to ${target}.`, action: 'Start', send });
@@ -78,12 +92,14 @@ export async function backups({ admin, session, signal }) {
     const target = input({
         required: true,
         autofocus: true,
-        value: latest.target ?? set('backup.target'),
+        value: latest.target ?? set('backup.target') ?? set('backup.targets.0.target'),
         placeholder: '/mnt/backups/store',
       }),
       keep = input({ type: 'number', min: 1, placeholder: 'All' }),
       rate = input({ placeholder: 'No limit' });
     const key = h('input', {}),
+      password = input({ type: 'password', autocomplete: 'new-password' }),
+      repeated = input({ type: 'password', autocomplete: 'new-password' }),
       url = input({ placeholder: 'https://s3.example.com' }),
       id = input({}),
       secret = input({ type: 'password' });
@@ -103,8 +119,10 @@ export async function backups({ admin, session, signal }) {
         title: 'Back up now',
         action: 'Start',
         send: async () => {
+          if (password.value !== repeated.value) throw new Error('The passwords differ.');
           const order = {
             target: target.value.trim(),
+            password: password.value || undefined,
             keep: +keep.value || undefined,
             rate: rate.value.trim() || undefined,
             with_root_key: key.checked,
@@ -122,6 +140,12 @@ export async function backups({ admin, session, signal }) {
       },
       field('Destination', target, 'A directory on the server, or s3://bucket/prefix.'),
       remote,
+      h(
+        'div',
+        { class: 'pair' },
+        field('Backup password', password, 'Encrypts a new destination. If empty, the configured password applies.'),
+        field('Repeat it', repeated),
+      ),
       h(
         'div',
         { class: 'pair' },
@@ -144,25 +168,30 @@ export async function backups({ admin, session, signal }) {
         text: 'Creates a point-in-time snapshot of the store. Later backups copy only new data.',
         signal,
         start: session.has('server') ? start : startConfigured,
-        stop: () => admin('DELETE', '/admin/backup'),
+        stop: () => admin('DELETE', `/admin/backup${targets ? `?target=${encodeURIComponent(latest.target)}` : ''}`),
         ended: () => 'Not run since startup.',
         read: async () => {
           latest = await admin('GET', '/admin/backup', { signal });
           return latest.backup;
         },
       }),
-      line('Scheduled backups', signal, async () => {
-        const { schedule, problem, last_success: last } = await admin('GET', '/admin/backup', { signal });
-        if (!schedule)
+      ...(targets?.map(({ target }) =>
+        line(target, signal, async () => {
+          const status = await admin('GET', '/admin/backup', { signal }),
+            own = status.targets?.find(entry => entry.target === target);
+          if (!own) return { badge: badge('Off'), text: 'The configuration no longer has this target.' };
+          return describeSchedule(own, own.encrypted ? 'Encrypted.' : 'Not encrypted.');
+        }),
+      ) ?? [
+        line('Scheduled backups', signal, async () => {
+          const status = await admin('GET', '/admin/backup', { signal });
+          if (status.schedule) return describeSchedule(status);
           return {
             badge: badge('Off'),
             text: 'Set backup.target and backup.interval in the configuration to enable scheduled backups.',
           };
-        return {
-          badge: problem ? badge('Failing', 'bad') : badge('On', 'good'),
-          text: [`Every ${schedule.interval} to ${schedule.target}.`, problem, last && `Last completed ${date(last)}.`],
-        };
-      }),
+        }),
+      ]),
     ),
   );
 }

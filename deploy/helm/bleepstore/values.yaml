@@ -71,6 +71,14 @@ backup:
     region: ""
     # A Secret with access-key and secret-key. Required with an endpoint. If empty, the server uses the pod's AWS role.
     existingSecret: ""
+  # A Secret with the key "password". It encrypts every target that has no passwordSecret of its own, and each of those must be new or encrypted.
+  passwordSecret: ""
+  # Further targets. An entry needs an interval and either existingClaim or s3. It keeps all snapshots unless it has its own keep.
+  targets: []
+  # - interval: 1d
+  #   keep: 90
+  #   s3: {url: s3://offsite/store, endpoint: https://s3.example.com, region: us-east-1, existingSecret: offsite}
+  #   passwordSecret: offsite-password
 
 # TLS on the pods' S3 and console ports. Set existingSecret or certManager.issuerRef.
 tls:

@@ -170,15 +170,20 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The last backup on {{ $labels.instance }} failed."
+          summary: "The last backup on {{ $labels.instance }}{{ with $labels.target }} to {{ . }}{{ end }} failed."
           description: bleepstore status gives the cause and the next action.
 
       - alert: BleepStoreBackupOverdue
-        expr: min by (namespace, job) (bleepstore_backup_age_seconds{job=~"bleepstore.*"}) > 2 * 86400
+        # A target without a schedule is expected to get a backup each day.
+        expr: |
+          min by (namespace, job, target) (bleepstore_backup_age_seconds{job=~"bleepstore.*"}) > 2 * (
+            max by (namespace, job, target) (clamp_min(bleepstore_backup_interval_seconds{job=~"bleepstore.*"}, 86400))
+            or 86400 * group by (namespace, job, target) (bleepstore_backup_age_seconds{job=~"bleepstore.*"})
+          )
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "The latest backup of {{ $labels.job }} is more than two days old."
+          summary: "The latest backup of {{ $labels.job }}{{ with $labels.target }} to {{ . }}{{ end }} is more than two days and two intervals old."
           description: Check backup.interval and the backup target.
 
       - alert: BleepStoreEventBacklog

@@ -80,7 +80,35 @@
     {{- end -}}
   {{- end -}}
 {{- end -}}
+{{- with $backup.passwordSecret -}}
+  {{- $_ := set $section "password_file" (printf "/app/secrets/%s/password" .) -}}
+{{- end -}}
+{{- range $backup.targets -}}
+  {{- $_ := set $section "targets" (append ($section.targets | default list) (include "bleepstore.backupEntry" . | fromYaml)) -}}
+{{- end -}}
 {{ toYaml $section }}
+{{- end }}
+
+{{/* Takes an entry of backup.targets. It gets no retention except its own. */}}
+{{- define "bleepstore.backupEntry" -}}
+{{- $entry := pick . "interval" "keep" -}}
+{{- $s3 := .s3 | default dict -}}
+{{- $_ := set $entry "target" ($s3.url | default (printf "/app/backups/%s" .existingClaim)) -}}
+{{- range $setting, $value := dict "endpoint_url" $s3.endpoint "region" $s3.region -}}
+  {{- if $value -}}
+    {{- $_ := set $entry $setting $value -}}
+  {{- end -}}
+{{- end -}}
+{{- if $s3.existingSecret -}}
+  {{- $_ := set $entry "access_key_id_file" (printf "/app/secrets/%s/access-key" $s3.existingSecret) -}}
+  {{- $_ := set $entry "secret_access_key_file" (printf "/app/secrets/%s/secret-key" $s3.existingSecret) -}}
+{{- else if $s3.url -}}
+  {{- $_ := set $entry "use_managed_identity" true -}}
+{{- end -}}
+{{- with .passwordSecret -}}
+  {{- $_ := set $entry "password_file" (printf "/app/secrets/%s/password" .) -}}
+{{- end -}}
+{{ toYaml $entry }}
 {{- end }}
 
 {{/* The console's URL settings. An HTTPRoute takes precedence over an Ingress. */}}

@@ -64,6 +64,13 @@ spec:
       persistentVolumeClaim:
         claimName: {{ quote . }}
     {{- end }}
+    {{- range $index, $entry := dig "backup" "targets" (list) .Values.AsMap }}
+    {{- with $entry.existingClaim }}
+    - name: backup-target-{{ $index }}
+      persistentVolumeClaim:
+        claimName: {{ quote . }}
+    {{- end }}
+    {{- end }}
     {{- with .Values.extraVolumes }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
@@ -79,6 +86,10 @@ spec:
 {{- $names := append (.Values.mountedSecrets | default list) (include "bleepstore.tlsSecret" .) -}}
 {{- range .Values.users -}}
   {{- $names = append $names .existingSecret -}}
+{{- end -}}
+{{- $names = append $names (dig "backup" "passwordSecret" "" .Values.AsMap) -}}
+{{- range dig "backup" "targets" (list) .Values.AsMap -}}
+  {{- $names = concat $names (list .passwordSecret (dig "s3" "existingSecret" "" .)) -}}
 {{- end -}}
 {{ $names | compact | uniq | sortAlpha | toYaml }}
 {{- end }}
@@ -170,6 +181,11 @@ volumeMounts:
   {{- end }}
   {{- if dig "backup" "existingClaim" "" .Values.AsMap }}
   - {name: scheduled-backup, mountPath: /app/backup}
+  {{- end }}
+  {{- range $index, $entry := dig "backup" "targets" (list) .Values.AsMap }}
+  {{- with $entry.existingClaim }}
+  - {name: backup-target-{{ $index }}, mountPath: /app/backups/{{ . }}}
+  {{- end }}
   {{- end }}
   {{- with .Values.extraVolumeMounts }}
   {{- toYaml . | nindent 2 }}

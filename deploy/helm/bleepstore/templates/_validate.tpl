@@ -115,6 +115,27 @@ mode={{ .Values.mode }}{{ if eq .Values.mode "cluster" }}, cluster.domain={{ .Va
 {{- if and $backup.endpoint (not $backup.existingSecret) -}}
   {{- println "backup.s3.endpoint requires backup.s3.existingSecret." -}}
 {{- end -}}
+{{- $entries := dig "backup" "targets" (list) .Values.AsMap -}}
+{{- $claims := list (dig "backup" "existingClaim" "" .Values.AsMap) -}}
+{{- range $entries -}}
+  {{- $s3 := .s3 | default dict -}}
+  {{- $claims = append $claims .existingClaim -}}
+  {{- if or (eq (empty $s3.url) (empty .existingClaim)) (and .existingClaim (values $s3 | compact)) -}}
+    {{- println "Each entry of backup.targets needs either existingClaim or s3.url." -}}
+  {{- end -}}
+  {{- if and $s3.endpoint (not $s3.existingSecret) -}}
+    {{- println "In backup.targets, s3.endpoint requires s3.existingSecret." -}}
+  {{- end -}}
+  {{- if and $s3.url $backup.endpoint (not $s3.endpoint) -}}
+    {{- println "backup.s3.endpoint would also apply to an entry of backup.targets without its own. Make backup.s3 an entry too." -}}
+  {{- end -}}
+{{- end -}}
+{{- if ne (compact $claims | len) (compact $claims | uniq | len) -}}
+  {{- println "Each backup target needs its own existingClaim." -}}
+{{- end -}}
+{{- if and $entries (dig "backup" "targets" "" .Values.config) -}}
+  {{- println "Set only one of backup.targets and config.backup.targets." -}}
+{{- end -}}
 {{- /* The server takes the backup's connection from AWS environment variables. A storage backend without its own keys reads them too. */ -}}
 {{- $aws := dig "storage" "aws" (dict) .Values.config -}}
 {{- if and (eq (dig "storage" "backend" "" .Values.config) "aws") (not (or $aws.access_key_id $aws.access_key_id_file)) -}}
