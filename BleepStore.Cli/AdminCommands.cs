@@ -266,18 +266,20 @@ internal sealed class AdminCommands(CommandBuilder cli)
         {
             Description = "Do not ask for confirmation before deleting all dead letters",
         };
+        var target = new Option<string?>("--target") { Description = "Delete only the dead letters of this event target" };
         return cli.CreateAdmin(
             "drop",
             "Permanently delete one dead letter, or all dead letters if LETTER is omitted.",
-            [letter, yes],
+            [letter, target, yes],
             async (parsed, client, cancellationToken) =>
             {
                 var dropsAll = parsed.GetValue(letter) is null;
+                var scope = parsed.GetValue(target) is { } name ? $" of the target {name}" : "";
                 if (
                     dropsAll
                     && !parsed.GetValue(yes)
                     && !await cli.ConfirmAsync(
-                        "Permanently delete all dead letters? Their events will never be delivered."
+                        $"Permanently delete all dead letters{scope}? Their events will never be delivered."
                     )
                 )
                 {
@@ -286,10 +288,10 @@ internal sealed class AdminCommands(CommandBuilder cli)
                 }
 
                 var result = await client.SendAsync(
-                    SelectLetters(EventRoutes.DeleteDeadLetters.Call(), parsed.GetValue(letter)),
+                    SelectLetters(EventRoutes.DeleteDeadLetters.Call(), parsed.GetValue(letter), parsed.GetValue(target)),
                     cancellationToken
                 );
-                if (dropsAll)
+                if (dropsAll && scope.Length == 0)
                 {
                     await cli.Errors.WriteLineAsync(
                         "bleepstore: deleted all dead letters, because no LETTER was given."
@@ -367,8 +369,16 @@ internal sealed class AdminCommands(CommandBuilder cli)
     private RouteCall WithAccount(RouteCall call, ParseResult parsed) =>
         parsed.GetValue(_account) is { } account ? call.With("account", account) : call;
 
-    private static RouteCall SelectLetters(RouteCall call, string? letter) =>
-        letter is null ? call.With("all", "true") : call.With("letter", letter);
+    private static RouteCall SelectLetters(RouteCall call, string? letter, string? target = null)
+    {
+        // A server that does not know the target parameter must reject the call instead of deleting everything.
+        if (target is not null)
+        {
+            return call.With("target", target).With("letter", letter);
+        }
+
+        return letter is null ? call.With("all", "true") : call.With("letter", letter);
+    }
 
     private static Argument<string> Required(string name, string description) =>
         new(name) { Description = description };

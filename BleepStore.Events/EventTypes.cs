@@ -1,3 +1,5 @@
+using BleepStore.Metadata.Commands;
+
 namespace BleepStore.Events;
 
 /// <summary>
@@ -9,9 +11,10 @@ public static class EventTypes
     public const string BucketCreated = "bucket.created";
     public const string BucketDeleted = "bucket.deleted";
     public const string BucketAclUpdated = "bucket.acl.updated";
-    public const string ObjectCreated = "object.created";
-    public const string ObjectDeleted = "object.deleted";
-    public const string ObjectsDeleted = "objects.deleted";
+    public const string ObjectCreated = EventSteps.ObjectCreated;
+    public const string ObjectDeleted = EventSteps.ObjectDeleted;
+    public const string ObjectsDeleted = EventSteps.ObjectsDeleted;
+    public const string ObjectVersionDeleted = EventSteps.VersionDeleted;
     public const string ObjectAclUpdated = "object.acl.updated";
     public const string MultipartCreated = "multipart.created";
     public const string MultipartCompleted = "multipart.completed";

@@ -12,6 +12,7 @@ using BleepStore.Metadata;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Pipeline;
+using BleepStore.S3.Rules.Notifications;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -63,7 +64,8 @@ internal static class MaintenanceRegistration
         services.AddSingleton(provider => new UploadReaper(
             provider.GetRequiredService<IMetadataStore>(),
             settings.UploadLease,
-            provider.GetRequiredService<TimeProvider>()
+            provider.GetRequiredService<TimeProvider>(),
+            provider.GetRequiredService<EventIntents>()
         ));
         services.TryAddSingleton<LifecycleCounts>();
         services.AddSingleton<ExpirationHold>();

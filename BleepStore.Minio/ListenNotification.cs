@@ -20,6 +20,8 @@ namespace BleepStore.Minio;
 /// </summary>
 internal sealed class ListenNotification(
     LiveEvents live,
+    StreamReadiness readiness,
+    ReadOnlyMode readOnly,
     MinioEventFormat format,
     WatchPermissions permissions,
     Reauthorizer reauthorizer,
@@ -106,11 +108,11 @@ internal sealed class ListenNotification(
         CancellationToken cancellationToken
     )
     {
-        // Subscribe before sending the response headers, so that a client that has received the headers gets every later event from this
-        // server.
+        // Subscribe before sending the response headers, so that a client that has received the headers gets every later event.
         var events = live.Subscribe();
         try
         {
+            await (readOnly.Rejects("PUT") ? Task.CompletedTask : readiness.WaitAsync(cancellationToken));
             await output.FlushAsync(cancellationToken);
             var lastWrite = time.GetTimestamp();
             while (!drain.IsDraining)
@@ -169,7 +171,7 @@ internal sealed class ListenNotification(
     }
 
     // Compare the owner as well as the name, because another account can reuse the name of a deleted bucket.
-    // A bucket creation event has no BucketOwner; its Principal is the owner.
+    // A bucket creation event from release 0.9.0 has no BucketOwner; its Principal is the owner.
     private static bool IsInScope(S3Request request, OutboxEvent row)
     {
         var owner = row.Intent.BucketOwner.Length > 0 ? row.Intent.BucketOwner : row.Intent.Principal;

@@ -162,9 +162,9 @@ internal sealed class MinioEventFormat(MinioOptions options, IMetadataStore meta
             WriteMap(json, "userMetadata", [.. userMetadata, (ContentType, contentType)]);
         }
 
-        if (row.VersionId is not ("" or ObjectRecord.NullVersion))
+        if (S3EventRecord.FindVersionId(row) is { } versionId)
         {
-            json.WriteString("versionId", row.VersionId);
+            json.WriteString("versionId", versionId);
         }
 
         json.WriteString("sequencer", S3EventRecord.Sequencer(row));

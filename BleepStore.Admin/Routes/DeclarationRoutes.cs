@@ -16,6 +16,7 @@ using BleepStore.S3.Authorization;
 using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Clones;
+using BleepStore.S3.Rules.Notifications;
 using BleepStore.S3.Rules.Replication;
 using static BleepStore.Admin.Routes.AdminParameter;
 
@@ -36,6 +37,7 @@ internal sealed class DeclarationRoutes(
     NodeBoot boot,
     ServerDeclarations declarations,
     AdminAccounts accounts,
+    EventIntents events,
     TimeProvider time
 ) : IAdminRoutes
 {
@@ -204,7 +206,10 @@ internal sealed class DeclarationRoutes(
             clones,
             time,
             mode
-        );
+        )
+        {
+            Events = events,
+        };
         var applier = new DeclarationApplier(scope)
         {
             OnChanged = change => Audit(request.Audit, change),

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using BleepStore.Events.Delivery;
+using BleepStore.Events.Messages;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
@@ -30,6 +31,7 @@ internal sealed class EventRoutes(
 
     private static readonly AdminParameter Letter = Text("letter", "ID of one dead letter.");
     private static readonly AdminParameter All = Flag("all", "Select all dead letters.");
+    private static readonly AdminParameter Target = Text("target", "Select all dead letters of this event target.");
 
     public static readonly AdminRoute<EventsView> GetEvents = new(
         "GET /admin/events",
@@ -80,10 +82,10 @@ internal sealed class EventRoutes(
 
     public static readonly AdminRoute<EventCountView> DeleteDeadLetters = new(
         "DELETE /admin/events/dead-letters",
-        "Delete one dead letter or all of them."
+        "Delete one dead letter, those of one target, or all of them."
     )
     {
-        Query = [Letter, All],
+        Query = [Letter, Target, All],
     };
 
     public IEnumerable<BoundRoute> Routes =>
@@ -149,7 +151,8 @@ internal sealed class EventRoutes(
                 new ListQuery(request.Query("prefix") ?? "", Delimiter: "", after, PageSize),
                 cancellationToken
             );
-            if (intents.ForServer(EventTypes.ObjectCreated, "s3:ObjectCreated:Put", bucket) is not { } intent)
+            var intent = intents.ForServer(EventTypes.ObjectCreated, "s3:ObjectCreated:Put", bucket);
+            if (!intents.HasTargets(intent, bucket))
             {
                 return AdminResponse.Conflict("No event target is configured for objects in this bucket.");
             }
@@ -217,6 +220,7 @@ internal sealed class EventRoutes(
 
     /// <summary>
     /// Resends or deletes dead letters, and returns their number. The query selects one (<c>letter=ID</c>) or all (<c>all=true</c>).
+    /// A deletion can also select those of one target (<c>target=NAME</c>).
     /// </summary>
     private async ValueTask<AdminResponse> RemoveDeadLettersAsync(
         AdminRequest request,
@@ -226,23 +230,35 @@ internal sealed class EventRoutes(
     {
         RejectAccount(request);
         var named = ParsePosition(request.Query("letter"));
-        if (named is null && request.Query("all") != "true")
+        var target = resend ? null : request.Query("target");
+        if (named is null && target is null && request.Query("all") != "true")
         {
             return AdminResponse.BadRequest("Specify a dead letter with letter=ID, or pass all=true.");
         }
 
-        var taken = 0;
-        for (var hasMore = true; hasMore; )
+        if (named is not null && target is not null)
         {
-            ImmutableArray<(long, int)> positions = named is { } position
-                ? [position]
-                :
-                [
-                    .. (await metadata.ListDeadLettersAsync(after: null, MaxPageSize, cancellationToken)).Select(
-                        letter => letter.Event.Place
-                    ),
-                ];
-            taken += await metadata.ExecuteAsync(
+            return AdminResponse.BadRequest("Specify either a dead letter or a target.");
+        }
+
+        var taken = named is { } position ? await TakeAsync([position]) : 0;
+        (long, int)? after = null;
+        for (var hasMore = named is null; hasMore; )
+        {
+            var page = await metadata.ListDeadLettersAsync(after, MaxPageSize, cancellationToken);
+            var selected = page.Where(letter => target is null || EventRoute.IsFor(letter.Event.Target, target));
+            taken += await TakeAsync([.. selected.Select(letter => letter.Event.Place)]);
+            hasMore = page.Length == MaxPageSize;
+            after = hasMore ? page[^1].Event.Place : null;
+        }
+
+        // Rewind makes event delivery pick up the resent events. Call it only after the loop. Otherwise, a resent event could fail, return
+        // to the dead-letter list, and be resent a second time by the loop.
+        delivery.Rewind();
+        return AdminResponse.Ok(new EventCountView(taken));
+
+        ValueTask<int> TakeAsync(ImmutableArray<(long, int)> positions) =>
+            metadata.ExecuteAsync(
                 new TakeDeadLetters
                 {
                     Time = time.GetUtcNow(),
@@ -251,13 +267,6 @@ internal sealed class EventRoutes(
                 },
                 cancellationToken
             );
-            hasMore = positions.Length == MaxPageSize;
-        }
-
-        // Rewind makes event delivery pick up the resent events. Call it only after the loop. Otherwise, a resent event could fail, return
-        // to the dead-letter list, and be resent a second time by the loop.
-        delivery.Rewind();
-        return AdminResponse.Ok(new EventCountView(taken));
     }
 
     private static void RejectAccount(AdminRequest request)

@@ -53,10 +53,10 @@ internal sealed class MissingEventTargets : IFindingSource
 
     private StatusFinding Describe(string target, string bucket)
     {
-        var limit = _settings.Dispatch.MaxLettersPerMissingTarget;
+        var limit = _settings.Dispatch.MaxPending;
         var message = string.Create(
             CultureInfo.InvariantCulture,
-            $"Bucket {bucket} sends events to the target {LogText.Quote(target)}, which is not in queue.targets. Up to {limit:N0} are kept as dead letters."
+            $"Bucket {bucket} sends events to the target {LogText.Quote(target)}, which is not in queue.targets. They are kept as dead letters, and queue.on_full applies after {limit:N0}."
         );
         if (_counts.CountDiscarded(target) is > 0 and var discarded)
         {

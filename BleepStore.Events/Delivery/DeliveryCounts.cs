@@ -183,7 +183,7 @@ internal sealed partial class DeliveryCounts(ILogger<DeliveryCounts> logger) : I
         [LoggerMessage(
             1508,
             LogLevel.Warning,
-            "Discarding events for {Target}, because the limit of dead letters is reached. Discarded since startup: {Count}"
+            "Discarding the oldest events for the missing target {Target}, because its backlog is full. Discarded since startup: {Count}"
         )]
         public static partial void Discarded(ILogger logger, string target, long count);
     }

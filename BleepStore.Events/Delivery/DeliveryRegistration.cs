@@ -14,6 +14,7 @@ internal static class DeliveryRegistration
         services.AddSingleton(settings);
         services.AddSingleton<DeliveryCounts>();
         services.AddSingleton<LiveEvents>();
+        services.AddSingleton<StreamReadiness>();
         services.AddSingleton<EventDelivery>();
         return services;
     }

@@ -39,6 +39,9 @@ internal sealed record DeliverySettings(
     public ImmutableDictionary<string, DispatchSettings> TargetRetries { get; init; } =
         ImmutableDictionary<string, DispatchSettings>.Empty;
 
+    /// <summary>The targets that are <see cref="EventTarget.IsPartitioned"/>.</summary>
+    public ImmutableArray<string> PartitionedTargets { get; init; } = [];
+
     /// <summary>The sink kind of <see cref="GlobalTarget"/>. Without a global target, the kinds of all targets, separated by commas.</summary>
     public string Backend { get; init; } = "";
 
@@ -74,10 +77,6 @@ internal sealed class EventDelivery : BackgroundService
     private ImmutableArray<ServerRecord> _peers = [];
     private long _redrives;
 
-    // A server without targets starts to deliver only after the first event. These fields show that the event is no earlier backlog.
-    private long? _emptyAt;
-    private volatile bool _hasSeenTargets;
-
     public EventDelivery(
         DeliverySettings settings,
         LiveEvents live,
@@ -112,7 +111,7 @@ internal sealed class EventDelivery : BackgroundService
     }
 
     /// <summary>The targets whose backlog is full. Writes that generate events for them must be rejected.</summary>
-    public ImmutableArray<string> FullTargets => _dispatcher?.FullTargets ?? _backlog.FullTargets;
+    public ImmutableArray<string> FullTargets => _dispatcher?.FullTargets ?? _backlog.FullTargets.AddRange(LeaderStatus?.FullMissingTargets ?? []);
 
     public bool IsFull => !FullTargets.IsEmpty;
 
@@ -125,10 +124,12 @@ internal sealed class EventDelivery : BackgroundService
     public ImmutableArray<string> GlobalTargets =>
         _settings.GlobalTarget is { } all ? _live.Targets.Insert(0, all) : _live.Targets;
 
+    private ServerEventStatus? LeaderStatus => _peers.FirstOrDefault(peer => peer.IsLeader)?.Events;
+
     /// <summary>Returns the state of each configured target, as reported by the server that delivers the events.</summary>
     public ImmutableArray<EventTargetStatus> GetTargets()
     {
-        var reported = _peers.FirstOrDefault(peer => peer.IsLeader)?.Events?.Targets ?? [];
+        var reported = LeaderStatus?.Targets ?? [];
         return
         [
             .. _settings.Targets.Select(target =>
@@ -164,17 +165,15 @@ internal sealed class EventDelivery : BackgroundService
         }
     }
 
-    /// <summary>Signals that an event may have been added to the outbox.</summary>
-    public void OnCommitted(EventIntent intent)
+    /// <summary>Signals that events may have been added to the outbox for these routes.</summary>
+    public void OnCommitted(ImmutableArray<string> routes)
     {
-        foreach (var target in intent.Targets)
+        foreach (var route in routes)
         {
-            _live.TryClaim(target);
-        }
-
-        foreach (var rule in intent.Rules)
-        {
-            NoteIfMissing(rule.Target);
+            if (!_live.TryClaim(route))
+            {
+                NoteIfMissing(route);
+            }
         }
 
         if (_dispatcher is { } dispatcher)
@@ -202,9 +201,7 @@ internal sealed class EventDelivery : BackgroundService
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         await Task.Yield();
-        var sequence = _context.Metadata.PublishedSequence;
         var hasWork = HasTargets || await HasQueuedEventsAsync(stoppingToken);
-        _emptyAt = hasWork ? null : sequence;
         var streaming = new LiveEventReader(_live, _context).RunAsync(stoppingToken);
         var sampling = HasTargets && _context.Metadata.IsShared ? _backlog.RunAsync(stoppingToken) : Task.CompletedTask;
         if (hasWork || await _hasEvents.WaitAsync(Timeout.InfiniteTimeSpan, _context.Time, stoppingToken))
@@ -242,7 +239,8 @@ internal sealed class EventDelivery : BackgroundService
     {
         try
         {
-            return (await _context.Metadata.CountEventsAsync(cancellationToken)).Events > 0;
+            var counters = await _context.Metadata.CountEventsAsync(cancellationToken);
+            return counters.Events > 0 || counters.DeadLetters >= _settings.Dispatch.MaxPending;
         }
         catch (Exception)
         {
@@ -261,13 +259,13 @@ internal sealed class EventDelivery : BackgroundService
             )
             {
                 Retries = _settings.TargetRetries.GetValueOrDefault(target.Name),
+                IsPartitioned = _settings.PartitionedTargets.Contains(target.Name),
             }),
         ];
-        var context = _context with { BacklogEnd = _hasSeenTargets ? null : _emptyAt };
 
         // Claim only the live events that earlier servers left behind. A newer one may be for a stream whose heartbeat has not arrived yet.
-        var start = context.Metadata.PublishedSequence;
-        await using var dispatcher = new EventDispatcher(targets, context)
+        var start = _context.Metadata.PublishedSequence;
+        await using var dispatcher = new EventDispatcher(targets, _context)
         {
             TryHandOff = row => row.Sequence <= start ? _live.TryClaim(row.Target) : LiveEvents.IsLive(row.Target),
         };
@@ -293,8 +291,11 @@ internal sealed class EventDelivery : BackgroundService
             _live.OwnTarget,
             Interlocked.Read(ref _redrives),
             _dispatcher is null ? [] : GetTargets()
-        );
-        return status is { LiveTarget: null, Redrives: 0, Targets.IsEmpty: true } ? null : status;
+        )
+        {
+            FullMissingTargets = _dispatcher?.FullMissingTargets ?? [],
+        };
+        return status is { LiveTarget: null, Redrives: 0, Targets.IsEmpty: true, FullMissingTargets.IsEmpty: true } ? null : status;
     }
 
     private void OnPeersRead(ImmutableArray<ServerRecord> peers)
@@ -302,8 +303,7 @@ internal sealed class EventDelivery : BackgroundService
         var previous = _peers;
         _peers = peers;
         _live.SetPeerTargets([.. peers.Select(peer => peer.Events?.LiveTarget).OfType<string>()]);
-        _hasSeenTargets |= peers.Any(peer => peer.Events is { Targets.IsEmpty: false });
-        if (_hasSeenTargets || peers.Any(peer => peer.Events?.Redrives > 0))
+        if (peers.Any(peer => peer.Events is { Targets.IsEmpty: false } or { Redrives: > 0 }))
         {
             _hasEvents.Set();
         }

@@ -144,7 +144,9 @@ internal sealed class LiveEvents(IMetadataStore metadata, IServerPresence heartb
                     );
             Targets = OwnTarget is null ? _peerTargets : _peerTargets.Add(OwnTarget);
             _ended.UnionWith(previous.Except(Targets, StringComparer.Ordinal));
-            if (OwnTarget != previousOwn)
+
+            // A prompt heartbeat also shows a peer that this server has learned of its stream.
+            if (Targets.Except(previous, StringComparer.Ordinal).Any() || OwnTarget != previousOwn)
             {
                 heartbeat.SendNow();
             }

@@ -27,9 +27,6 @@ public sealed record DispatchSettings
 
     /// <summary>The policy to apply to a target that has reached <see cref="MaxPending"/>.</summary>
     public FullOutbox OnFull { get; init; }
-
-    /// <summary>The number of dead letters at which new events for a target that is not configured are discarded.</summary>
-    internal long MaxLettersPerMissingTarget { get; init; } = 100_000;
 }
 
 /// <summary>A named destination for events.</summary>
@@ -42,6 +39,9 @@ public sealed record EventTarget(string Name, IEventSink Sink)
 
     /// <summary>The target's own retry settings, or null to use the dispatcher's.</summary>
     internal DispatchSettings? Retries { get; init; }
+
+    /// <summary>True if the target orders only messages with the same subject, so that each key of a batch delete needs its own.</summary>
+    internal bool IsPartitioned { get; init; }
 }
 
 /// <summary>Receives delivery notifications for logs and metrics. Implementations must be thread-safe and fast.</summary>
@@ -62,7 +62,7 @@ public interface IDispatchObserver
     /// <summary>The outbox was full, and its oldest events were dropped or became dead letters.</summary>
     void Displaced(int events);
 
-    /// <summary>Events had a target that is not configured, or that their account may not use. Those not discarded became dead letters.</summary>
+    /// <summary>Events had a missing target, or one that their account may not use. They became dead letters, and may have displaced older ones.</summary>
     void Unroutable(string target, string reason, int discarded);
 
     /// <summary>A metadata operation failed. Delivery is retried after a delay.</summary>

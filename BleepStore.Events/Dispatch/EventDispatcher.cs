@@ -22,9 +22,6 @@ public sealed record DispatchContext(
 
     /// <summary>Returns whether the account of an event's bucket may use the event's target.</summary>
     internal Func<OutboxEvent, bool> IsAllowed { get; init; } = _ => true;
-
-    /// <summary>The last sequence number at which a server with other targets may have delivered. Null means the dispatcher's start.</summary>
-    internal long? BacklogEnd { get; init; }
 }
 
 /// <summary>
@@ -51,14 +48,17 @@ public sealed class EventDispatcher : IAsyncDisposable
         _names = [.. targets.Select(target => target.Name)];
         _backlogs = new TargetBacklogs(context.Metadata, _names, context.Settings) { IsAllowed = context.IsAllowed };
         _targets = [.. targets.Select(target => new TargetDispatcher(target, context))];
-        _sweeper = new MissingTargetSweeper(context, FindUnroutableReason);
+        _sweeper = new MissingTargetSweeper(context, _names, FindUnroutableReason);
     }
 
     /// <summary>Whether any target's backlog is full. Requests that produce events for such a target must be rejected.</summary>
     public bool IsFull => !FullTargets.IsEmpty;
 
     /// <summary>The targets whose backlog is full.</summary>
-    internal ImmutableArray<string> FullTargets => _backlogs.FullTargets;
+    internal ImmutableArray<string> FullTargets => _backlogs.FullTargets.AddRange(FullMissingTargets);
+
+    /// <inheritdoc cref="MissingTargetSweeper.FullTargets"/>
+    internal ImmutableArray<string> FullMissingTargets => _sweeper.FullTargets;
 
     /// <summary>The most recently sampled queue sizes.</summary>
     public OutboxCounters Waiting { get; private set; }

@@ -6,28 +6,36 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Events.Dispatch;
 
 /// <summary>
-/// Turns the queued events that no target will take into dead letters, up to a limit for each target, and discards the rest (ADR 19). Only
-/// <see cref="Rewind"/> is thread-safe.
+/// Turns the queued events that no target will take into dead letters. Those of a missing target are its backlog, to which
+/// <see cref="DispatchSettings.OnFull"/> applies (ADR 19). Only <see cref="Rewind"/> and <see cref="FullTargets"/> are thread-safe.
 /// </summary>
+/// <param name="configured">The names of the targets that exist.</param>
 /// <param name="findReason">Returns why no target takes an event, or null if one does.</param>
-internal sealed class MissingTargetSweeper(DispatchContext context, Func<OutboxEvent, string?> findReason)
+internal sealed class MissingTargetSweeper(
+    DispatchContext context,
+    ImmutableArray<string> configured,
+    Func<OutboxEvent, string?> findReason
+)
 {
-    /// <summary>The number of missing targets that get dead letters. Any bucket's owner can make up names.</summary>
+    /// <summary>The number of missing targets that have a backlog of their own. Any bucket's owner can make up names.</summary>
     public const int MaxTargets = 100;
+
+    /// <summary>The name of the backlog that all further missing targets share.</summary>
+    public const string OtherTargets = "*";
 
     private const int PageSize = 1000;
 
-    // Events up to this sequence number are never discarded. They are dead letters that were redriven, or they were queued before this
-    // server began to deliver, possibly for a target that existed then.
-    private long _protected = context.BacklogEnd ?? context.Metadata.PublishedSequence;
     private long _position;
     private bool _isRewound;
 
-    // The store counts only all dead letters together. The counts by target are null until the limit is within reach.
-    private Dictionary<string, long>? _letters;
+    // The store counts only all dead letters together. The backlogs are null until the limit is within reach.
+    private Dictionary<string, Backlog>? _backlogs;
     private long _totalLetters;
 
-    private long Limit => context.Settings.MaxLettersPerMissingTarget;
+    /// <summary>The missing targets for which writes must be rejected. <see cref="OtherTargets"/> stands for all missing targets.</summary>
+    public ImmutableArray<string> FullTargets { get; private set; } = [];
+
+    private long Limit => context.Settings.MaxPending;
 
     /// <summary>Starts again from the oldest event, after dead letters were requeued or deleted.</summary>
     public void Rewind() => Volatile.Write(ref _isRewound, true);
@@ -36,111 +44,153 @@ internal sealed class MissingTargetSweeper(DispatchContext context, Func<OutboxE
     /// <param name="counters">The current sizes of the queues.</param>
     public async Task<bool> SweepAsync(OutboxCounters counters, CancellationToken cancellationToken)
     {
+        // If a command fails, its outcome is unknown, so the next call counts again.
+        var backlogs = _backlogs;
+        _backlogs = null;
         if (Interlocked.Exchange(ref _isRewound, false))
         {
             _position = 0;
-            _letters = null;
+            backlogs = null;
         }
 
         // Another server, or a request that failed, can remove dead letters without a rewind.
         if (counters.DeadLetters < _totalLetters)
         {
-            _letters = null;
+            backlogs = null;
         }
 
         _totalLetters = counters.DeadLetters;
         var page =
             counters.Events == 0 ? [] : await context.Metadata.ReadOutboxAsync(_position, PageSize, cancellationToken);
-        if (page.IsEmpty)
+        await SetAsideAsync(page, backlogs, cancellationToken);
+        _position = page.IsEmpty ? _position : page[^1].Sequence;
+        if (_totalLetters >= Limit && context.Settings.OnFull != FullOutbox.DeadLetter)
         {
-            return false;
+            backlogs ??= await CountAsync(cancellationToken);
         }
 
-        var now = context.Time.GetUtcNow();
-        var letters = page.Select(row =>
-            findReason(row) is { } reason ? new DeadLetter(row, reason, Attempts: 0, now) : null
-        );
-        await SetAsideAsync([.. letters.OfType<DeadLetter>()], cancellationToken);
-        _position = page[^1].Sequence;
-        _protected = Math.Max(_protected, _position);
+        var full = (backlogs ?? []).Where(entry => entry.Value.Letters >= Limit).Select(entry => entry.Key);
+        if (context.Settings.OnFull == FullOutbox.Block)
+        {
+            FullTargets = [.. full];
+        }
+        else if (backlogs is not null)
+        {
+            foreach (var target in full.ToList())
+            {
+                await DropOldestAsync(backlogs, target, cancellationToken);
+            }
+        }
+
+        _backlogs = backlogs;
         return page.Length >= PageSize;
     }
 
     private static string TargetOf(DeadLetter letter) => EventRoute.Parse(letter.Event.Target).Target;
 
-    private async Task SetAsideAsync(ImmutableArray<DeadLetter> letters, CancellationToken cancellationToken)
+    private async Task SetAsideAsync(
+        ImmutableArray<OutboxEvent> page,
+        Dictionary<string, Backlog>? backlogs,
+        CancellationToken cancellationToken
+    )
     {
-        if (letters.IsEmpty)
+        var now = context.Time.GetUtcNow();
+        var letters = page.Select(row =>
+            findReason(row) is { } reason ? new DeadLetter(row, reason, Attempts: 0, now) : null
+        );
+        foreach (var ofTarget in letters.OfType<DeadLetter>().GroupBy(TargetOf, StringComparer.Ordinal))
         {
-            return;
-        }
-
-        var counts = _letters ?? (_totalLetters + letters.Length > Limit ? await CountAsync(cancellationToken) : null);
-
-        // If a command fails, the counts may include letters that were never stored.
-        _letters = null;
-        foreach (var ofTarget in letters.GroupBy(TargetOf, StringComparer.Ordinal))
-        {
-            var isKept = ofTarget.ToLookup(letter =>
-                counts is null || TryCount(counts, ofTarget.Key) || letter.Event.Sequence <= _protected
-            );
-            await KeepAsync([.. isKept[true]], cancellationToken);
-            await DiscardAsync([.. isKept[false]], cancellationToken);
-            context.Observer.Unroutable(ofTarget.Key, ofTarget.First().Reason, discarded: isKept[false].Count());
-        }
-
-        _letters = counts;
-    }
-
-    private async Task KeepAsync(ImmutableArray<DeadLetter> letters, CancellationToken cancellationToken)
-    {
-        if (!letters.IsEmpty)
-        {
-            var command = new GiveUpEvents { Time = context.Time.GetUtcNow(), Letters = letters };
-            _totalLetters += await context.Metadata.ExecuteAsync(command, cancellationToken);
+            var command = new GiveUpEvents { Time = now, Letters = [.. ofTarget] };
+            var moved = await context.Metadata.ExecuteAsync(command, cancellationToken);
+            _totalLetters += moved;
+            Count(backlogs, ofTarget.Key, moved);
+            context.Observer.Unroutable(ofTarget.Key, ofTarget.First().Reason, discarded: 0);
         }
     }
 
-    private async Task DiscardAsync(ImmutableArray<DeadLetter> letters, CancellationToken cancellationToken)
+    private async Task DropOldestAsync(
+        Dictionary<string, Backlog> backlogs,
+        string name,
+        CancellationToken cancellationToken
+    )
     {
-        if (!letters.IsEmpty)
+        var backlog = backlogs[name];
+        while (backlog.Letters > Limit)
         {
-            var command = new AcknowledgeEvents
+            JobState.Current?.ReportProgress();
+            var page = await context.Metadata.ListDeadLettersAsync(backlog.DroppedUpTo, PageSize, cancellationToken);
+            if (page.IsEmpty)
+            {
+                // The count is outdated, because an operator has removed dead letters meanwhile.
+                Rewind();
+                return;
+            }
+
+            var excess = (int)Math.Min(backlog.Letters - Limit, PageSize);
+            var oldest = page.Where(letter => FindBacklog(backlogs, TargetOf(letter)) == backlog).Take(excess).ToList();
+            var command = new TakeDeadLetters
             {
                 Time = context.Time.GetUtcNow(),
-                Events = [.. letters.Select(letter => letter.Event.Place)],
+                Letters = [.. oldest.Select(letter => letter.Event.Place)],
+                SendsAgain = false,
             };
-            await context.Metadata.ExecuteAsync(command, cancellationToken);
+            var dropped = await context.Metadata.ExecuteAsync(command, cancellationToken);
+            _totalLetters -= dropped;
+            backlog.Letters -= oldest.Count;
+            backlog.DroppedUpTo = (oldest.Count == excess ? oldest[^1] : page[^1]).Event.Place;
+            context.Observer.Unroutable(name, "The backlog of the missing target is full.", dropped);
         }
     }
 
-    /// <summary>Counts one more dead letter for a target, or returns false if there is no room for it.</summary>
-    private bool TryCount(Dictionary<string, long> counts, string target)
+    /// <summary>Returns null for a target that is configured.</summary>
+    private Backlog? FindBacklog(Dictionary<string, Backlog> backlogs, string target)
     {
-        var hasRoom = counts.TryGetValue(target, out var count) ? count < Limit : counts.Count < MaxTargets;
-        if (hasRoom)
+        if (configured.Contains(target))
         {
-            counts[target] = count + 1;
+            return null;
         }
 
-        return hasRoom;
+        var name = backlogs.Count < MaxTargets || backlogs.ContainsKey(target) ? target : OtherTargets;
+        if (!backlogs.TryGetValue(name, out var backlog))
+        {
+            backlog = new Backlog();
+            backlogs[name] = backlog;
+        }
+
+        return backlog;
     }
 
-    private async Task<Dictionary<string, long>> CountAsync(CancellationToken cancellationToken)
+    private void Count(Dictionary<string, Backlog>? backlogs, string target, int letters)
     {
-        var counts = new Dictionary<string, long>(StringComparer.Ordinal);
+        if (backlogs is not null && FindBacklog(backlogs, target) is { } backlog)
+        {
+            backlog.Letters += letters;
+        }
+    }
+
+    private async Task<Dictionary<string, Backlog>> CountAsync(CancellationToken cancellationToken)
+    {
+        var backlogs = new Dictionary<string, Backlog>(StringComparer.Ordinal);
         (long Sequence, int Ordinal)? after = null;
         while (await context.Metadata.ListDeadLettersAsync(after, PageSize, cancellationToken) is [.., var last] page)
         {
             JobState.Current?.ReportProgress();
-            foreach (var letter in page.Where(letter => findReason(letter.Event) is not null))
+            foreach (var letter in page)
             {
-                TryCount(counts, TargetOf(letter));
+                Count(backlogs, TargetOf(letter), letters: 1);
             }
 
             after = last.Event.Place;
         }
 
-        return counts;
+        return backlogs;
+    }
+
+    private sealed class Backlog
+    {
+        public long Letters { get; set; }
+
+        /// <summary>The position up to which the backlog is known to have no dead letters.</summary>
+        public (long Sequence, int Ordinal)? DroppedUpTo { get; set; }
     }
 }

@@ -129,7 +129,8 @@ internal sealed class TargetDispatcher : IAsyncDisposable
         var position = Volatile.Read(ref _position);
         var page = await _metadata.ReadOutboxAsync(position, PageSize, cancellationToken);
         var own = page.Where(row => EventRoute.IsFor(row.Target, _target.Name) && _isAllowed(row));
-        foreach (var delivery in Group(own.Where(_tracker.TryTrack)))
+        var rows = own.Where(_tracker.TryTrack);
+        foreach (var delivery in _target.IsPartitioned ? rows.Select(row => ImmutableArray.Create(row)) : Group(rows))
         {
             await _slots.WaitAsync(cancellationToken);
             Start(delivery, cancellationToken);
@@ -141,20 +142,22 @@ internal sealed class TargetDispatcher : IAsyncDisposable
     }
 
     /// <summary>
-    /// Groups rows into messages. Normally, each row is one message. In BleepStore's own event format, all rows from one batch delete form
-    /// a single message.
+    /// Groups rows into messages. Normally, each row is one message. In BleepStore's own event format, consecutive rows from one batch delete
+    /// form a single message. It has the sequencer of its first row, so it must not span another event, which may be about one of its keys.
     /// </summary>
     public static IEnumerable<ImmutableArray<OutboxEvent>> Group(IEnumerable<OutboxEvent> rows)
     {
         var batch = ImmutableArray.CreateBuilder<OutboxEvent>();
         foreach (var row in rows)
         {
-            if (batch.Count > 0 && batch[^1].Sequence != row.Sequence)
+            var isNative = EventRoute.Parse(row.Target).ConfigurationId is null;
+            var isBatched = isNative && row.Intent.Type == EventTypes.ObjectsDeleted;
+            if (batch.Count > 0 && (batch[^1].Sequence != row.Sequence || (isNative && !isBatched)))
             {
                 yield return batch.DrainToImmutable();
             }
 
-            if (row.Intent.Type == EventTypes.ObjectsDeleted && EventRoute.Parse(row.Target).ConfigurationId is null)
+            if (isBatched)
             {
                 batch.Add(row);
             }

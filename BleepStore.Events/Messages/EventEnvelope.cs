@@ -79,9 +79,9 @@ public static class EventEnvelope
                 json.WriteString("etag", row.ETag);
             }
 
-            if (row.VersionId is not ("" or "null"))
+            if (S3EventRecord.FindVersionId(row) is { } versionId)
             {
-                json.WriteString("version_id", row.VersionId);
+                json.WriteString("version_id", versionId);
             }
         }
 

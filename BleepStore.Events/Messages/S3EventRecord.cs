@@ -67,6 +67,15 @@ public sealed class S3EventRecord(string region, Func<string, string> hostId)
     public static string Format(DateTimeOffset time) =>
         time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 
+    /// <summary>
+    /// Returns the version ID to report, if any. A deletion without one means that the key is gone, so the ID "null" is reported for a removal
+    /// that does not have that effect.
+    /// </summary>
+    internal static string? FindVersionId(OutboxEvent row) =>
+        row.VersionId is not ("" or ObjectRecord.NullVersion) || row.Intent.Type == EventTypes.ObjectVersionDeleted
+            ? row.VersionId
+            : null;
+
     private static void WriteKey(Utf8JsonWriter json, OutboxEvent row)
     {
         var isMarker = row.Intent.Name.EndsWith(":DeleteMarkerCreated", StringComparison.Ordinal);
@@ -96,9 +105,9 @@ public sealed class S3EventRecord(string region, Func<string, string> hostId)
             json.WriteString("eTag", isMarker ? EmptyETag : row.ETag);
         }
 
-        if (row.VersionId is not ("" or "null"))
+        if (FindVersionId(row) is { } versionId)
         {
-            json.WriteString("versionId", row.VersionId);
+            json.WriteString("versionId", versionId);
         }
 
         json.WriteString("sequencer", Sequencer(row));

@@ -5,6 +5,7 @@ using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Rules.Configurations;
 using BleepStore.S3.Rules.Expiration;
+using BleepStore.S3.Rules.Notifications;
 
 namespace BleepStore.Maintenance.Background;
 
@@ -14,7 +15,7 @@ namespace BleepStore.Maintenance.Background;
 /// request for a while, so that a retry of the request is not applied twice.
 /// </summary>
 /// <param name="lease">How long an upload may go without receiving a part. Zero disables expiration.</param>
-internal sealed class UploadReaper(IMetadataStore metadata, TimeSpan lease, TimeProvider time)
+internal sealed class UploadReaper(IMetadataStore metadata, TimeSpan lease, TimeProvider time, EventIntents? events = null)
 {
     private const int UploadsPerPass = 100;
 
@@ -41,10 +42,12 @@ internal sealed class UploadReaper(IMetadataStore metadata, TimeSpan lease, Time
                 Key = upload.Key,
                 UploadId = upload.UploadId,
                 OnlyIfIdleSince = idleSince,
+                Event = events?.Describe(EventTypes.MultipartAborted),
             };
             try
             {
                 reaped += (await metadata.ExecuteAsync(abort, cancellationToken)).IsDone ? 1 : 0;
+                events?.OnCommitted(abort.Event);
             }
             catch (Exception e) when (!cancellationToken.IsCancellationRequested)
             {

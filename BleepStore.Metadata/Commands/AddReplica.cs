@@ -81,16 +81,8 @@ internal sealed record AddReplica : MetadataCommand<WriteOutcome>
             LatestOrder = latest?.Order,
             InlineBody = InlineBody,
             Parts = Parts,
+            Event = Event,
         }.Apply(transaction);
-        if (outcome.IsDone && replica.IsDeleteMarker)
-        {
-            transaction.EnqueueRemovalEvent(Event, Bucket, replica, replica.Order, isNewMarker: true);
-        }
-        else if (outcome.IsDone)
-        {
-            transaction.EnqueueEvent(Event, Bucket, replica, replica.Order);
-        }
-
         return order < latest?.Order && !(replica.IsDeleteMarker && current is null)
             ? outcome with
             {

@@ -24,7 +24,7 @@ public sealed record CreateBucket : MetadataCommand<WriteOutcome>
         var bucketId = transaction.NextBucketId();
         transaction.PutBucket(Bucket with { BucketId = bucketId, CreatedAt = Time, Versioning = versioning });
         transaction.PutUsageCounters(bucketId, new UsageCounters());
-        transaction.EnqueueEvent(Event, Bucket.Name, order);
+        transaction.EnqueueEvent(Event, Bucket, order);
         return new WriteOutcome(WriteStatus.Done, order, LastModified: Time);
     }
 }
@@ -62,7 +62,7 @@ public sealed record DeleteBucket : MetadataCommand<WriteOutcome>
         var order = transaction.NextOrder(Time);
         transaction.DeleteBucket(bucket);
         transaction.AddGarbage(GarbageKind.Bucket, bucketId: BucketId);
-        transaction.EnqueueEvent(Event, Bucket, order);
+        transaction.EnqueueEvent(Event, bucket, order);
         return new WriteOutcome(WriteStatus.Done, order);
     }
 }
@@ -88,7 +88,7 @@ public sealed record SetBucketAcl : MetadataCommand<WriteOutcome>
 
         var order = transaction.NextOrder(Time);
         transaction.PutBucket(bucket with { Acl = Acl });
-        transaction.EnqueueEvent(Event, Bucket, order);
+        transaction.EnqueueEvent(Acl.IsSameAs(bucket.Acl) ? null : Event, bucket, order);
         return new WriteOutcome(WriteStatus.Done, order);
     }
 }
@@ -134,7 +134,7 @@ public sealed record SetBucketVersioning : MetadataCommand<WriteOutcome>
                     : bucket.Configurations.SetItem(MfaDeleteConfiguration, MfaDelete),
             }
         );
-        transaction.EnqueueEvent(Event, Bucket, order);
+        transaction.EnqueueEvent(Event, bucket, order);
         return new WriteOutcome(WriteStatus.Done, order);
     }
 }

@@ -169,8 +169,7 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
 
         if (bucket.Versioning != VersioningState.Unversioned)
         {
-            var marker = transaction.PutMarker(bucket, key.Key, OwnerId, current, VersionSalt, MarkerTime ?? Time);
-            transaction.EnqueueRemovalEvent(Event, Bucket, marker, marker.Order, isNewMarker: true);
+            var marker = transaction.PutMarker(bucket, key.Key, OwnerId, current, VersionSalt, MarkerTime ?? Time, Event);
             return new WriteOutcome(
                 WriteStatus.Done,
                 marker.Order,
@@ -189,7 +188,7 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
         transaction.ReleaseData(current);
         transaction.DeleteObject(BucketId, key.Key);
         transaction.AddToCounters(BucketId, -1, -current.Size);
-        transaction.EnqueueRemovalEvent(Event, Bucket, current, order, isNewMarker: false);
+        transaction.PublishRemoval(Event, bucket, current, current, order);
         return new WriteOutcome(WriteStatus.Done, order);
     }
 
@@ -211,15 +210,13 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
             return new WriteOutcome(WriteStatus.Done, transaction.NextOrder(Time), versionId);
         }
 
-        if (!transaction.TryRemove(BucketId, version, current, Time, BypassesGovernance))
+        if (transaction.TryDelete(bucket, version, current, Time, Event, BypassesGovernance) is not { } order)
         {
             return new WriteOutcome(WriteStatus.ObjectLocked);
         }
 
-        var order = transaction.NextOrder(Time);
         removed?.Add(version);
         transaction.LogRemoval(bucket, version, Time);
-        transaction.EnqueueRemovalEvent(Event, Bucket, version, order, isNewMarker: false);
         return new WriteOutcome(WriteStatus.Done, order, versionId, IsDeleteMarker: version.IsDeleteMarker);
     }
 }

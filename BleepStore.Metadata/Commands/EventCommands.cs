@@ -127,7 +127,7 @@ public sealed record TellAgain : MetadataCommand<int>
 
     public required ImmutableArray<(string Key, long Order)> Objects { get; init; }
 
-    /// <summary>The event template. Each event uses its object's modification time.</summary>
+    /// <summary>The event template. Each event uses its object's modification time, and gets a new sequencer.</summary>
     public required EventIntent Event { get; init; }
 
     /// <inheritdoc/>
@@ -150,7 +150,7 @@ public sealed record TellAgain : MetadataCommand<int>
     public override int Apply(IMetadataTransaction transaction)
     {
         var replayed = 0;
-        if (transaction.FindBucket(Bucket, BucketId) is null)
+        if (transaction.FindBucket(Bucket, BucketId) is not { } bucket)
         {
             return replayed;
         }
@@ -159,7 +159,8 @@ public sealed record TellAgain : MetadataCommand<int>
         {
             if (transaction.FindObject(BucketId, key) is { } record && record.Order == order)
             {
-                transaction.EnqueueEvent(Event with { Time = record.LastModified }, Bucket, record, record.Order);
+                var intent = Event with { Time = record.LastModified };
+                transaction.PublishLatest(intent, bucket, record, transaction.NextOrder(Time));
                 replayed++;
             }
         }

@@ -157,7 +157,7 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
                 var isAlone =
                     transaction.CountNewerVersions(BucketId, key, order: 0, limit: 2) == (current is null ? 1 : 0);
                 var outcome = isAlone
-                    ? Remove(transaction, newest, current, newest)
+                    ? Remove(transaction, bucket, newest, current, newest)
                     : new WriteOutcome(WriteStatus.PreconditionFailed);
                 transaction.ReviewChange(bucket, key, outcome.IsDone ? current : null, after: null);
                 return outcome;
@@ -191,7 +191,7 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
             return new WriteOutcome(WriteStatus.PreconditionFailed);
         }
 
-        return Remove(transaction, version, current, newest!);
+        return Remove(transaction, bucket, version, current, newest!);
     }
 
     private WriteOutcome Delete(IMetadataTransaction transaction, BucketRecord bucket, ObjectRecord current)
@@ -210,6 +210,7 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
                 current,
                 VersionSalt,
                 MarkerTime ?? Time,
+                Event,
                 isExpiration: true
             );
             if (needsRecord)
@@ -217,7 +218,6 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
                 transaction.LogNullMarker(BucketId, marker, replaced, Time);
             }
 
-            transaction.EnqueueRemovalEvent(Event, Bucket, marker, marker.Order, isNewMarker: true);
             return new WriteOutcome(
                 WriteStatus.Done,
                 marker.Order,
@@ -227,7 +227,7 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
             );
         }
 
-        return Remove(transaction, current, current, newest: current) with
+        return Remove(transaction, bucket, current, current, newest: current) with
         {
             VersionId = null,
         };
@@ -235,19 +235,18 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
 
     private WriteOutcome Remove(
         IMetadataTransaction transaction,
+        BucketRecord bucket,
         ObjectRecord version,
         ObjectRecord? current,
         ObjectRecord newest
     )
     {
-        if (!transaction.TryRemove(BucketId, version, current, Time, bypassesGovernance: false))
+        if (transaction.TryDelete(bucket, version, current, Time, Event, bypassesGovernance: false) is not { } order)
         {
             return new WriteOutcome(WriteStatus.ObjectLocked);
         }
 
         transaction.LogExpiry(BucketId, version, newest, Time);
-        var order = transaction.NextOrder(Time);
-        transaction.EnqueueRemovalEvent(Event, Bucket, version, order, isNewMarker: false);
         return new WriteOutcome(WriteStatus.Done, order, version.VersionId, IsDeleteMarker: version.IsDeleteMarker);
     }
 }

@@ -145,7 +145,7 @@ internal sealed record AddImportedVersion : MetadataCommand<WriteOutcome>
     }
 }
 
-/// <summary>Updates or removes an imported version, provided that it is unchanged since the caller read it. Publishes no event.</summary>
+/// <summary>Updates or removes an imported version, provided that it is unchanged since the caller read it.</summary>
 internal sealed record ChangeImportedVersion : MetadataCommand<WriteOutcome>
 {
     public required string Bucket { get; init; }
@@ -163,6 +163,9 @@ internal sealed record ChangeImportedVersion : MetadataCommand<WriteOutcome>
 
     /// <summary>True if the removal must not bring an older replica from <see cref="Origin"/> back. A delete marker then hides that replica.</summary>
     public bool StaysDeleted { get; init; }
+
+    /// <summary>The event of a removal that replication makes. An import has none.</summary>
+    public EventIntent? Event { get; init; }
 
     public override bool FreesSpace => Changed is null;
 
@@ -209,10 +212,12 @@ internal sealed record ChangeImportedVersion : MetadataCommand<WriteOutcome>
                     exposed,
                     salt: version.Order,
                     Time,
+                    Event,
                     isExpiration: true
                 );
             }
 
+            transaction.PublishRemoval(Event, bucket, version, current, transaction.NextOrder(Time));
             if (Origin is null)
             {
                 transaction.HideKept(bucket, version, Time);

@@ -91,7 +91,8 @@ public abstract record ObjectChange : MetadataCommand<WriteOutcome>
             transaction.PutVersion(BucketId, changed);
         }
 
-        transaction.EnqueueEvent(Event, Bucket, version, changeOrder);
+        var keepsAcl = attribute == VersionAttributes.Acl && changed.Acl.IsSameAs(version.Acl);
+        transaction.EnqueueEvent(keepsAcl ? null : Event, Bucket, version, changeOrder);
         return WriteOutcome.Of(bucket, version) with { Order = changeOrder };
     }
 }

@@ -113,6 +113,7 @@ public sealed record PutObject : MetadataCommand<WriteOutcome>
             before,
             VersionSalt,
             Time,
+            Event,
             isAccepted: IsQueued
         );
         var outcome = WriteOutcome.Of(bucket, stored);
@@ -122,7 +123,6 @@ public sealed record PutObject : MetadataCommand<WriteOutcome>
             transaction.PutOperation(new RememberedOperation(Retry.Id, Retry.Fingerprint, stored.Order, outcome));
         }
 
-        transaction.EnqueueEvent(Event, Bucket, stored, stored.Order);
         return outcome;
     }
 }

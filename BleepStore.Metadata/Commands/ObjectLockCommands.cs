@@ -29,7 +29,7 @@ public sealed record SetObjectLockConfiguration : MetadataCommand<WriteOutcome>
 
         var order = transaction.NextOrder(Time);
         transaction.PutBucket(bucket with { ObjectLockEnabled = true, DefaultRetention = DefaultRetention });
-        transaction.EnqueueEvent(Event, Bucket, order);
+        transaction.EnqueueEvent(Event, bucket, order);
         return new WriteOutcome(WriteStatus.Done, order);
     }
 }

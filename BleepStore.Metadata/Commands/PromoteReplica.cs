@@ -22,6 +22,8 @@ internal sealed record PromoteReplica(string Bucket, long BucketId, string Key, 
     /// </summary>
     public DateTimeOffset? RemovesMarkersUntil { get; init; }
 
+    public EventIntent? Event { get; init; }
+
     /// <summary>Returns whether a version is a replica from a sender. A BleepStore replica whose origin was not recorded counts for every sender.</summary>
     public static bool IsFrom(string? origin, ObjectRecord version) =>
         version.Replication is { IsReplica: true } replica
@@ -83,10 +85,11 @@ internal sealed record PromoteReplica(string Bucket, long BucketId, string Key, 
         {
             transaction.RemoveFromHistory(BucketId, latest, current: null);
             transaction.LogRemoval(bucket, latest, Time);
+            transaction.PublishRemoval(Event, bucket, latest, before: null, transaction.NextOrder(Time));
             latest = transaction.FindLatest(BucketId, Key)!;
         }
 
-        var promoted = latest.Order == version.Order ? version : Move(transaction, version, latest);
+        var promoted = latest.Order == version.Order ? version : Move(transaction, bucket, version, latest);
         foreach (var destination in ReplicationPlan.Of(bucket)?.Destinations ?? [])
         {
             promoted = transaction.QueueCurrent(bucket, destination, promoted, hiding, Time, Origin);
@@ -103,7 +106,7 @@ internal sealed record PromoteReplica(string Bucket, long BucketId, string Key, 
         || IsExpiration(version)
         || (!version.IsNull && Supersedes.Contains(version.VersionId, StringComparer.Ordinal));
 
-    private ObjectRecord Move(IMetadataTransaction transaction, ObjectRecord version, ObjectRecord latest)
+    private ObjectRecord Move(IMetadataTransaction transaction, BucketRecord bucket, ObjectRecord version, ObjectRecord latest)
     {
         transaction.RemoveNoncurrent(BucketId, version);
         if (!latest.IsDeleteMarker)
@@ -134,6 +137,7 @@ internal sealed record PromoteReplica(string Bucket, long BucketId, string Key, 
         }
 
         transaction.AddToCounters(BucketId, (moved.IsDeleteMarker ? 0 : 1) - (latest.IsDeleteMarker ? 0 : 1), bytes: 0);
+        transaction.PublishLatest(Event, bucket, moved, moved.Order);
         return moved;
     }
 }

@@ -63,9 +63,8 @@ public sealed record EnqueueWrite : MetadataCommand<bool>
     /// <inheritdoc/>
     public override bool Apply(IMetadataTransaction transaction)
     {
-        var isUnlimited =
-            transaction.FindBucket(Write.Bucket, Write.BucketId) is not { } bucket
-            || BucketQuota.Of(bucket).IsUnlimited;
+        var bucket = transaction.FindBucket(Write.Bucket, Write.BucketId);
+        var isUnlimited = bucket is null || BucketQuota.Of(bucket).IsUnlimited;
         if (transaction.FindOperation(Id) is null)
         {
             foreach (var segment in Write.Object.Segments.Where(segment => segment.Kind == SegmentKind.Blob))
@@ -74,7 +73,9 @@ public sealed record EnqueueWrite : MetadataCommand<bool>
                 transaction.RequireOpenDisks(segment);
             }
 
-            var command = QueuedWrites.Encode(Write with { PrecedesQuota = isUnlimited });
+            // The stored targets serve a run without a router, such as the recovery at startup.
+            var intent = bucket is null ? null : Write.Event?.RoutedFor(bucket);
+            var command = QueuedWrites.Encode(Write with { PrecedesQuota = isUnlimited, Event = intent ?? Write.Event });
             var order = transaction.NextOrder(Time);
             transaction.PutOperation(
                 new RememberedOperation(
@@ -104,6 +105,9 @@ public sealed record RunWrites : MetadataCommand<ImmutableArray<WriteOutcome?>>
 
     /// <summary>The maximum number of writes to run when no ids are given.</summary>
     internal int MaxWrites { get; init; } = Limit;
+
+    /// <summary>Chooses the targets of the writes' events, or null to keep those that existed when each write was queued.</summary>
+    internal IEventRouter? Router { get; init; }
 
     // Allowed on a full disk, because free space was checked when the writes were accepted.
 
@@ -164,7 +168,8 @@ public sealed record RunWrites : MetadataCommand<ImmutableArray<WriteOutcome?>>
     private WriteOutcome Run(IMetadataTransaction transaction, RememberedOperation operation)
     {
         var write = QueuedWrites.Decode(operation.Fingerprint.Span) with { IsQueued = true };
-        var outcome = write.Apply(transaction);
+        var intent = write.Event is null ? null : write.Event with { Router = Router };
+        var outcome = (write with { Event = intent }).Apply(transaction);
         transaction.PutOperation(operation with { Fingerprint = default, Order = Time.UtcTicks, Outcome = outcome });
         return outcome;
     }

@@ -42,6 +42,9 @@ internal sealed record RestoreVersion : MetadataCommand<WriteOutcome>
 
     public long VersionSalt { get; init; }
 
+    /// <summary>Published only if the version becomes the latest of its key. A consumer would take any other for the current one.</summary>
+    public EventIntent? Event { get; init; }
+
     /// <summary>Whether the calling command has already checked the bucket's quota.</summary>
     public bool IsQuotaChecked { get; init; }
 
@@ -94,7 +97,7 @@ internal sealed record RestoreVersion : MetadataCommand<WriteOutcome>
             {
                 RestoreMode.Original => Insert(transaction, bucket, current),
                 RestoreMode.Repair => Repair(transaction, existing!, isCurrent: ReferenceEquals(existing, current)),
-                _ => transaction.PutCurrent(bucket, Version, InlineBody, current, VersionSalt, Time),
+                _ => transaction.PutCurrent(bucket, Version, InlineBody, current, VersionSalt, Time, Event),
             }
         );
     }
@@ -164,6 +167,9 @@ internal sealed record RestoreVersion : MetadataCommand<WriteOutcome>
         if (isLatest)
         {
             transaction.ReviewChange(bucket, version.Key, current, version);
+
+            // The version's own order can be older than the key's last event.
+            transaction.PublishLatest(Event, bucket, version, transaction.NextOrder(Time));
         }
         else
         {

@@ -44,7 +44,7 @@ public sealed record SetBucketConfiguration : MetadataCommand<WriteOutcome>
             ? bucket.Configurations.Remove(Name)
             : bucket.Configurations.SetItem(Name, Document);
         transaction.PutBucket(FormerLifecycle.Record(bucket, bucket with { Configurations = configurations }, Time));
-        transaction.EnqueueEvent(Event, Bucket, order);
+        transaction.EnqueueEvent(Event, bucket, order);
         return new WriteOutcome(WriteStatus.Done, order);
     }
 }

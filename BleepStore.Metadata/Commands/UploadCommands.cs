@@ -39,7 +39,7 @@ public sealed record CreateUpload : MetadataCommand<WriteOutcome>
         var order = transaction.NextOrder(Time);
         transaction.PutUpload(Upload with { InitiatedAt = Time });
         transaction.CountUpload(Upload, added, bytes: 0);
-        transaction.EnqueueEvent(Event, Bucket, Upload.Key, order);
+        transaction.EnqueueEvent(Event, bucket, order, Upload.Key);
         return new WriteOutcome(WriteStatus.Done, order, LastModified: Time);
     }
 }
@@ -121,7 +121,7 @@ public sealed record PutPart : MetadataCommand<WriteOutcome>
             InlineBody,
             new BlobOwner(BlobId: 0, BucketId: 0, Key: null, Order: 0, Part.UploadId, Part.PartNumber)
         );
-        transaction.EnqueueEvent(Event, Bucket, Key, order, Part.Size, Part.ETag);
+        transaction.EnqueueEvent(Event, bucket, order, Key, Part.Size, Part.ETag);
         return new WriteOutcome(WriteStatus.Done, order, LastModified: Time);
     }
 
@@ -250,7 +250,7 @@ public sealed record CompleteUpload : MetadataCommand<WriteOutcome>
 
         // No quota check is needed, because the upload and its parts already count toward the quota, and the object replaces them.
         var record = Object with { UploadId = UploadId, PartCount = Parts.Length, Segments = [] };
-        var stored = transaction.PutCurrent(bucket, record, inlineBody: default, before, VersionSalt, Time);
+        var stored = transaction.PutCurrent(bucket, record, inlineBody: default, before, VersionSalt, Time, Event);
         WriteManifest(transaction, UploadId, Parts);
         if (uploaded.Count > Parts.Length)
         {
@@ -272,7 +272,6 @@ public sealed record CompleteUpload : MetadataCommand<WriteOutcome>
                 stored.Checksum
             )
         );
-        transaction.EnqueueEvent(Event, Bucket, stored, stored.Order);
         return outcome;
     }
 
@@ -325,7 +324,7 @@ public sealed record AbortUpload : MetadataCommand<WriteOutcome>
     /// <inheritdoc/>
     public override WriteOutcome Apply(IMetadataTransaction transaction)
     {
-        if (transaction.FindBucket(Bucket, BucketId) is null)
+        if (transaction.FindBucket(Bucket, BucketId) is not { } bucket)
         {
             return new WriteOutcome(WriteStatus.BucketMissing);
         }
@@ -346,7 +345,7 @@ public sealed record AbortUpload : MetadataCommand<WriteOutcome>
         var order = transaction.NextOrder(Time);
         transaction.CloseUpload(upload, transaction.SumParts(UploadId));
         transaction.AddGarbage(GarbageKind.Upload, uploadId: UploadId);
-        transaction.EnqueueEvent(Event, Bucket, Key, order);
+        transaction.EnqueueEvent(Event, bucket, order, Key);
         return new WriteOutcome(WriteStatus.Done, order);
     }
 }

@@ -4,7 +4,8 @@ namespace BleepStore.Metadata.Commands;
 
 /// <summary>
 /// Maintains a key's version history. The current object is always the newest version; older versions and delete markers are stored
-/// separately. If a key has no current object, its newest version is a delete marker.
+/// separately. If a key has no current object, its newest version is a delete marker. A step that takes an
+/// <see cref="EventIntent"/> publishes the events of its change.
 /// </summary>
 internal static class VersionSteps
 {
@@ -26,6 +27,7 @@ internal static class VersionSteps
         ObjectRecord? before,
         long salt,
         DateTimeOffset time,
+        EventIntent? intent = null,
         bool isAccepted = false
     )
     {
@@ -59,6 +61,7 @@ internal static class VersionSteps
             isAccepted
         );
         transaction.AddToCounters(bucket.BucketId, before is null ? 1 : 0, stored.Size - freedBytes);
+        transaction.PublishLatest(intent, bucket, stored, order);
         return stored;
     }
 
@@ -72,6 +75,7 @@ internal static class VersionSteps
         ObjectRecord? before,
         long salt,
         DateTimeOffset time,
+        EventIntent? intent = null,
         bool isExpiration = false
     )
     {
@@ -109,7 +113,29 @@ internal static class VersionSteps
 
         transaction.AddNoncurrent(bucket.BucketId, marker);
         transaction.AddToCounters(bucket.BucketId, before is null ? 0 : -1, -freedBytes);
+        transaction.PublishLatest(intent, bucket, marker, order);
         return marker;
+    }
+
+    /// <summary>Like <see cref="TryRemove"/>, but publishes the deletion. Returns its order, or null if Object Lock prevents it.</summary>
+    public static long? TryDelete(
+        this IMetadataTransaction transaction,
+        BucketRecord bucket,
+        ObjectRecord version,
+        ObjectRecord? current,
+        DateTimeOffset time,
+        EventIntent? intent,
+        bool bypassesGovernance
+    )
+    {
+        if (!transaction.TryRemove(bucket.BucketId, version, current, time, bypassesGovernance))
+        {
+            return null;
+        }
+
+        var order = transaction.NextOrder(time);
+        transaction.PublishRemoval(intent, bucket, version, current, order);
+        return order;
     }
 
     /// <summary>

@@ -25,6 +25,11 @@ internal static class ServerEventStatusEncoding
             writer.EndMessage(targetStart);
         }
 
+        foreach (var name in status.FullMissingTargets)
+        {
+            writer.OptionalText(4, name);
+        }
+
         writer.EndMessage(start);
     }
 
@@ -43,6 +48,9 @@ internal static class ServerEventStatusEncoding
                     break;
                 case 3:
                     status = status with { Targets = status.Targets.Add(ReadTarget(reader.Message())) };
+                    break;
+                case 4:
+                    status = status with { FullMissingTargets = status.FullMissingTargets.Add(reader.Text()) };
                     break;
             }
         }

@@ -28,4 +28,9 @@ public sealed record AclGrant(GranteeKind Kind, string Grantee, AclPermission Pe
 /// <summary>The owner and grants of a bucket or object.</summary>
 /// <param name="OwnerId">Canonical id of the owning account.</param>
 /// <param name="Grants">Grants in the order given.</param>
-public sealed record AccessControlList(string OwnerId, ImmutableArray<AclGrant> Grants);
+public sealed record AccessControlList(string OwnerId, ImmutableArray<AclGrant> Grants)
+{
+    /// <summary>Returns whether both ACLs have the same owner and grants, in any order.</summary>
+    internal bool IsSameAs(AccessControlList other) =>
+        OwnerId == other.OwnerId && Grants.ToHashSet().SetEquals(other.Grants);
+}

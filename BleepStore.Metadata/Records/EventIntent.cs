@@ -4,14 +4,14 @@ using System.Net;
 namespace BleepStore.Metadata.Records;
 
 /// <summary>
-/// Describes the event that a metadata command (a write) should publish. The request handler builds this record from the bucket's
-/// notification rules. The store adds one row to the event queue for each target (a destination such as a webhook) that should receive the
+/// Describes the event that a metadata command (a write) should publish. The request handler says who makes the change, and how.
+/// The store adds one row to the event queue for each target (a destination such as a webhook) that should receive the
 /// event. The S3 event's <c>sequencer</c> field comes from the unique, increasing timestamp that the store assigns to the change.
 /// </summary>
 /// <param name="Id">The unique id of the event, used to detect duplicates.</param>
 /// <param name="Type">Event type, e.g. <c>object.created</c>.</param>
 /// <param name="RequestId">The id of the request that caused the event.</param>
-/// <param name="Principal">Canonical id of the caller.</param>
+/// <param name="Principal">The ID of the account, user or session that makes the change.</param>
 /// <param name="SourceAddress">Address the request came from.</param>
 /// <param name="Time">The command's timestamp.</param>
 /// <param name="Targets">The targets that receive the event even if no rule matches.</param>
@@ -48,6 +48,12 @@ public sealed record EventIntent(
 
     /// <summary>Rules that select additional targets. Empty once the event has been queued.</summary>
     public ImmutableArray<EventRule> Rules { get; init; } = [];
+
+    /// <summary>Replaces <see cref="Targets"/> and <see cref="Rules"/> when the command is applied. It is never stored.</summary>
+    internal IEventRouter? Router { get; init; }
+
+    /// <summary>Returns the intent with its final targets and rules, or null if nothing receives the bucket's events.</summary>
+    internal EventIntent? RoutedFor(BucketRecord bucket) => Router is null ? this : Router.Route(this, bucket);
 }
 
 /// <summary>A filter that selects which of a bucket's events go to a target.</summary>
@@ -88,7 +94,7 @@ public sealed record EventRule(string Target, ImmutableArray<string> Names, stri
 /// <param name="Intent">The event details supplied by the request handler.</param>
 /// <param name="Bucket">Name of the bucket.</param>
 /// <param name="Key">Key of the object; empty for a bucket event.</param>
-/// <param name="Order">The object version's unique write timestamp, used as the event sequencer.</param>
+/// <param name="Order">The unique timestamp of the change, used as the event sequencer.</param>
 /// <param name="VersionId">Version id of the object.</param>
 /// <param name="Size">Size of the object in bytes.</param>
 /// <param name="ETag">ETag of the object, without quotes.</param>

@@ -12,7 +12,11 @@ namespace BleepStore.Metadata.Records;
 /// store. When this count changes, that server rescans the event queue.
 /// </param>
 /// <param name="Targets">The state of each target, if this server delivers the events.</param>
-public sealed record ServerEventStatus(string? LiveTarget, long Redrives, ImmutableArray<EventTargetStatus> Targets);
+public sealed record ServerEventStatus(string? LiveTarget, long Redrives, ImmutableArray<EventTargetStatus> Targets)
+{
+    /// <summary>The targets that are not configured and have no room for more dead letters, if this server delivers the events.</summary>
+    internal ImmutableArray<string> FullMissingTargets { get; init; } = [];
+}
 
 /// <summary>The delivery state of one event target.</summary>
 /// <param name="Delivered">The number of acknowledged events since the delivering server started.</param>

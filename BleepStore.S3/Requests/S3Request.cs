@@ -53,7 +53,7 @@ internal sealed class S3Request(
     /// <summary>Set when the copy source is a delete marker.</summary>
     public ObjectRecord? SourceDeleteMarker => authorization.SourceDeleteMarker;
 
-    /// <summary>The event to commit with the request's metadata write, or null if there are no subscribers.</summary>
+    /// <summary>The event to commit with the request's metadata write, or null if its operation has none.</summary>
     public EventIntent? Event { get; init; }
 
     /// <summary>If set, <see cref="OpenBody"/> reads this wrapper instead of the raw body.</summary>

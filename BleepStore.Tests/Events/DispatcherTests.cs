@@ -153,6 +153,24 @@ public sealed class DispatcherTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_partitioned_target_gets_a_batch_delete_as_one_message_per_key()
+    {
+        await PutAsync("a", 1);
+        await PutAsync("b", 2);
+        var intent = Intent() with { Type = EventTypes.ObjectsDeleted };
+        await _store.ExecuteAsync(
+            new DeleteObjects { Time = intent.Time, Bucket = "bucket", BucketId = _bucketId, Keys = [new("a"), new("b")], Event = intent },
+            Token
+        );
+        await using var running = Start(isPartitioned: true);
+        await WaitForEmptyAsync();
+
+        _sink.Taken.Where(message => message.Type == EventTypes.ObjectsDeleted)
+            .Select(message => $"{message.Subject} {JsonDocument.Parse(message.Body).RootElement.GetProperty("data").GetProperty("keys")}")
+            .ShouldBe(["bucket/a [\"a\"]", "bucket/b [\"b\"]"], ignoreOrder: true);
+    }
+
+    [Fact]
     public async Task A_batch_delete_is_one_event_ordered_with_the_events_of_its_keys()
     {
         await PutAsync("a", 1);
@@ -197,14 +215,16 @@ public sealed class DispatcherTests : IAsyncDisposable
     [Fact]
     public async Task Made_up_target_names_cannot_multiply_the_limit_of_dead_letters()
     {
-        _settings = _settings with { MaxLettersPerMissingTarget = 1 };
+        _settings = _settings with { MaxPending = 1, OnFull = FullOutbox.DropOldest };
         await using var running = Start();
 
         for (var i = 0; i < MissingTargetSweeper.MaxTargets + 5; i++)
             await PutAsync("a", i, $"gone-{i}/rule");
 
         await WaitForEmptyAsync();
-        (await _store.CountEventsAsync(Token)).DeadLetters.ShouldBe(MissingTargetSweeper.MaxTargets);
+        await TestTimeout.UntilAsync(async () =>
+            (await _store.CountEventsAsync(Token)).DeadLetters == MissingTargetSweeper.MaxTargets + 1
+        );
     }
 
     [Theory]
@@ -307,10 +327,10 @@ public sealed class DispatcherTests : IAsyncDisposable
     private Task WaitForEmptyAsync() =>
         TestTimeout.UntilAsync(async () => (await _store.CountEventsAsync(Token)).Events == 0);
 
-    private Running Start(TimeProvider? time = null) =>
+    private Running Start(TimeProvider? time = null, bool isPartitioned = false) =>
         new(
             new EventDispatcher(
-                [new EventTarget("sink", _sink)],
+                [new EventTarget("sink", _sink) { IsPartitioned = isPartitioned }],
                 new DispatchContext(
                     _store,
                     new EventFormatter(new S3EventRecord("us-east-1", id => id)),

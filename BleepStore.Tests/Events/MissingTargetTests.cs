@@ -19,6 +19,7 @@ public sealed class MissingTargetTests : IAsyncDisposable
 
     private readonly TemporaryDirectory _directory = new();
     private readonly ScriptedSink _sink = new();
+    private DispatchSettings _dispatch = new() { MaxPending = Limit };
     private TestServer? _server;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -55,37 +56,50 @@ public sealed class MissingTargetTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Each_target_keeps_its_oldest_events_up_to_the_limit_and_the_rest_are_counted()
+    public async Task A_full_backlog_rejects_the_writes_of_its_target_until_it_is_dropped()
     {
+        await RestartAsync(target: null);
+        await CreateBucketAsync("photos", "first");
+        await CreateBucketAsync("videos", "second");
+        await PutAsync("photos", Limit);
+        await WaitUntilFullAsync(isFull: true);
+
+        (await Server.SendAsync("PUT", "/photos/late", "text")).Status.ShouldBe(503);
+        await PutAsync("videos", count: 2);
+        await WaitForLettersAsync(Limit + 2);
+
+        await RestartAsync(target: null);
+        await WaitUntilFullAsync(isFull: true);
+        (await Server.RunCommandAsync("events", "drop", "--target", "first", "--yes")).ExitCode.ShouldBe(0);
+
+        (await WaitForLettersAsync(2)).ShouldAllBe(letter => letter.Event.Bucket == "videos");
+        await WaitUntilFullAsync(isFull: false);
+        await PutAsync("photos", count: 1);
+
+        Task WaitUntilFullAsync(bool isFull) =>
+            TestTimeout.UntilAsync(() => Server.Services.GetRequiredService<EventDelivery>().IsFull == isFull);
+    }
+
+    [Fact]
+    public async Task With_drop_oldest_each_target_keeps_its_newest_events_and_the_rest_are_counted()
+    {
+        _dispatch = _dispatch with { OnFull = FullOutbox.DropOldest };
         await RestartAsync(target: null);
         await Server.ReadOverviewAsync();
         await CreateBucketAsync("photos", "first");
         await CreateBucketAsync("videos", "second");
 
-        await PutAsync("photos", Limit + 3);
         await PutAsync("videos", count: 2);
+        await PutAsync("photos", Limit + 3);
 
-        var letters = await WaitForLettersAsync(Limit + 2);
-        letters
-            .Where(letter => letter.Event.Bucket == "photos")
-            .Select(letter => letter.Event.Key)
-            .ShouldBe(["0", "1", "2", "3", "4"]);
         await Server.WaitForFindingsAsync(found =>
             found.Any(finding =>
                 finding.Message.EndsWith("discarded 3 events since it started.", StringComparison.Ordinal)
             )
         );
-
-        await RestartAsync(target: null);
-        await PutAsync("photos", count: 2);
-        await WaitForLettersAsync(Limit + 2);
-
-        (await Server.RunCommandAsync("events", "redrive")).ExitCode.ShouldBe(0);
-        await WaitForLettersAsync(Limit + 2);
-
-        (await Server.RunCommandAsync("events", "drop", "--yes")).ExitCode.ShouldBe(0);
-        await PutAsync("photos", count: 1);
-        await WaitForLettersAsync(1);
+        (await WaitForLettersAsync(Limit + 2))
+            .Select(letter => letter.Event.Key)
+            .ShouldBe(["0", "1", "3", "4", "5", "6", "7"]);
 
         foreach (var bucket in (string[])["photos", "videos"])
             await Server.SendAsync("PUT", $"/{bucket}?notification", "<NotificationConfiguration/>");
@@ -100,9 +114,11 @@ public sealed class MissingTargetTests : IAsyncDisposable
     {
         _sink.Before = _ =>
             Task.FromException(new BleepStore.Events.EventSinkUnavailableException("The broker is down."));
+        _dispatch = new DispatchSettings();
         await RestartAsync(target: "thumbnails");
         await CreateBucketAsync("photos", "thumbnails");
         await PutAsync("photos", 2 * Limit);
+        _dispatch = _dispatch with { MaxPending = Limit };
         var backlog = (int)(await Metadata.CountEventsAsync(Token)).Events;
 
         await RestartAsync(target: null);
@@ -200,7 +216,7 @@ public sealed class MissingTargetTests : IAsyncDisposable
         await (_server?.DisposeAsync() ?? ValueTask.CompletedTask);
         var settings = DeliverySettings.None with
         {
-            Dispatch = new DispatchSettings { MaxLettersPerMissingTarget = Limit },
+            Dispatch = _dispatch,
         };
         if (target is not null)
             settings = settings with { Targets = [(target, () => _sink)] };

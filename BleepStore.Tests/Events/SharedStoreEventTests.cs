@@ -71,6 +71,33 @@ public sealed class SharedStoreEventTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_stream_that_is_ready_gets_the_next_write_of_another_server()
+    {
+        await StartAsync(DeliverySettings.None);
+        var events = Follower.Services.GetRequiredService<LiveEvents>().Subscribe();
+
+        await Follower.Services.GetRequiredService<StreamReadiness>().WaitAsync(Token);
+        await PutAsync(_servers[0], "a");
+
+        (await events.ReadAsync(Token).AsTask().WaitAsync(TestTimeout.Limit, Token)).Rows[0].Key.ShouldBe("a");
+    }
+
+    [Fact]
+    public async Task A_follower_rejects_writes_for_a_missing_target_whose_backlog_is_full()
+    {
+        await StartAsync(DeliverySettings.None with { Dispatch = new DispatchSettings { MaxPending = 1 } });
+        const string document =
+            "<NotificationConfiguration><QueueConfiguration><Queue>arn:bleepstore:sqs::gone</Queue><Event>s3:ObjectCreated:*</Event></QueueConfiguration></NotificationConfiguration>";
+        var skip = ("x-amz-skip-destination-validation", "true");
+        (await Follower.SendAsync("PUT", "/photos?notification", document, headers: skip)).Status.ShouldBe(200);
+
+        await PutAsync(Follower, "a");
+        await UntilAsync(() => Task.FromResult(DeliveryOf(Follower).IsFull));
+
+        (await Follower.SendAsync("PUT", "/photos/b", "text")).Status.ShouldBe(503);
+    }
+
+    [Fact]
     public async Task A_follower_reports_an_outage_and_enforces_max_pending_until_the_broker_recovers()
     {
         _sink.Before = _ => Task.FromException(new EventSinkUnavailableException("The broker is down."));

@@ -9,10 +9,10 @@ namespace BleepStore.Transfer.Replication;
 /// <summary>Builds the notification that a change failed to replicate.</summary>
 internal sealed class ReplicationEvents(EventIntents events)
 {
-    /// <summary>Returns the event, or null if the bucket has no subscriber that can take it.</summary>
+    /// <summary>Returns the event, or null if the backlog of a subscriber is full.</summary>
     public EventIntent? Describe(ReplicationRoute route, ReplicationTask task, ObjectRecord version, string reason)
     {
-        EventIntent? intent;
+        EventIntent intent;
         try
         {
             intent = events.ForServer(type: null, ReplicationEventData.Failed, route.Source);
@@ -30,9 +30,7 @@ internal sealed class ReplicationEvents(EventIntents events)
             task.Time,
             reason
         );
-        return intent is null
-            ? null
-            : intent with
+        return intent with
             {
                 Details = data.AddTo(intent.Details ?? ImmutableDictionary<string, string>.Empty),
             };

@@ -74,7 +74,7 @@ internal sealed class EventGauges
         meter.CreateObservableCounter(
             "bleepstore_queue_discarded_total",
             () => counts.Discarded.Select(target => new Measurement<long>(target.Value, Label(target.Key))),
-            description: "Events discarded because their target is missing and has reached its limit of dead letters."
+            description: "Events discarded because their target is missing and its backlog is full."
         );
 
         // The instrument has no unit, because exporters would append the unit to its name.

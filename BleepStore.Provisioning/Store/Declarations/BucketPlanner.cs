@@ -129,13 +129,17 @@ internal sealed class BucketPlanner(
             Values = await values.CompareAsync(empty, bucket, cancellationToken),
         };
         plan.Add(Phase.Buckets, change, async token =>
-            (
-                await scope.Metadata.ExecuteAsync(
-                    new CreateBucket { Time = scope.Time.GetUtcNow(), Bucket = bucket },
-                    token
-                )
-            ).IsDone
-        );
+        {
+            var create = new CreateBucket
+            {
+                Time = scope.Time.GetUtcNow(),
+                Bucket = bucket,
+                Event = scope.Events.Describe(EventTypes.BucketCreated),
+            };
+            var outcome = await scope.Metadata.ExecuteAsync(create, token);
+            scope.Events.OnCommitted(create.Event);
+            return outcome.IsDone;
+        });
         return new PlannedBucket(declared, bucket);
     }
 

@@ -7,6 +7,7 @@ using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Rules.Clones;
+using BleepStore.S3.Rules.Notifications;
 
 namespace BleepStore.Provisioning.Store.Declarations;
 
@@ -59,6 +60,8 @@ internal sealed class DeclarationScope(
     public CloneGuard Clones => clones;
 
     public TimeProvider Time => time;
+
+    public EventIntents Events { get; init; } = EventIntents.ForStartup(options.Queue, time);
 
     public bool IsStartup => apply is null;
 

@@ -164,15 +164,17 @@ internal sealed partial class WriteQueue(
     private async Task RunAsync(List<QueueItem> batch, JobState job, CancellationToken cancellationToken)
     {
         ImmutableArray<ReadOnlyMemory<byte>> ids = [.. batch.Select(item => (ReadOnlyMemory<byte>)item.Id)];
+        var router = events.CreateRouter();
         while (true)
         {
             try
             {
                 job.Begin();
                 var outcomes = await metadata.ExecuteAsync(
-                    new RunWrites { Time = time.GetUtcNow(), Ids = ids },
+                    new RunWrites { Time = time.GetUtcNow(), Ids = ids, Router = router },
                     cancellationToken
                 );
+                events.OnRouted(router);
                 for (var index = 0; index < batch.Count; index++)
                 {
                     await CompleteAsync(batch[index], outcomes[index]);
@@ -198,10 +200,6 @@ internal sealed partial class WriteQueue(
     private async ValueTask CompleteAsync(QueueItem item, WriteOutcome? recorded)
     {
         var outcome = recorded ?? new WriteOutcome(WriteStatus.ObjectChanged);
-        if (outcome.IsDone)
-        {
-            events.OnCommitted(item.Write.Event);
-        }
 
         // During a long outage of this server, another server may have run the write and then forgotten its result. The data may
         // therefore be in use.

@@ -56,7 +56,7 @@ internal sealed class PutBucketNotificationConfiguration(
 
         // As in S3, an empty document disables notifications.
         var document = notification.IsEmpty ? null : NotificationConfiguration.Document.Format(notification);
-        var test = events.ForTest(request, notification);
+        var test = SkipsValidation(request) ? null : events.ForTest(request, notification);
         if (
             await configurations.SetAsync(
                 request,

@@ -200,8 +200,10 @@ internal sealed class ImportSettingsHandler(
             return S3Errors.TooManyBuckets;
         }
 
-        var command = new CreateBucket { Time = time.GetUtcNow(), Bucket = bucket };
-        return sent.IsDryRun ? null : ToError(await metadata.ExecuteAsync(command, cancellationToken));
+        var command = new CreateBucket { Time = time.GetUtcNow(), Bucket = bucket, Event = events.Describe(EventTypes.BucketCreated) };
+        var error = sent.IsDryRun ? null : ToError(await metadata.ExecuteAsync(command, cancellationToken));
+        events.OnCommitted(command.Event);
+        return error;
     }
 
     // SlowDown makes the import retry with the bucket's new state.

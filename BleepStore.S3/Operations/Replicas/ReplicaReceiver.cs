@@ -215,6 +215,7 @@ internal sealed class ReplicaReceiver(
         )
         {
             Time = time.GetUtcNow(),
+            Event = request.Event,
             Supersedes = [.. message.Supersedes ?? []],
             RemovesMarkersUntil = await authorizer.AuthorizePromotionAsync(request, stored, cancellationToken)
                 ? message.LatestAt

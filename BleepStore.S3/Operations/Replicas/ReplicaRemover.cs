@@ -54,6 +54,7 @@ internal sealed class ReplicaRemover(
             Changed = null,
             Origin = ReplicaOrigin.Abbreviate(message.Origin),
             StaysDeleted = message.StaysDeleted,
+            Event = request.Event,
         };
         var outcome = await deletions.ObserveAsync(
             ReplicaReceiver.SourceOf(request),

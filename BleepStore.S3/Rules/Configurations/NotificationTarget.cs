@@ -22,6 +22,9 @@ internal sealed record NotificationKind(string Element, string ArnElement, strin
         new("CloudFunctionConfiguration", "CloudFunction", "lambda", "function"),
     ];
 
+    /// <summary>Whether AWS sends <c>s3:TestEvent</c> to such a destination.</summary>
+    public bool GetsTestEvent => Service != "lambda";
+
     /// <summary>
     /// Checks whether the text is <c>arn:partition:service:region:account:resource</c> or
     /// <c>arn:bleepstore:service::resource</c>, where the service matches this destination type.

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Runtime.CompilerServices;
 using BleepStore.Events.Delivery;
 using BleepStore.Events.Messages;
 using BleepStore.Metadata.Records;
@@ -10,23 +9,9 @@ using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Rules.Notifications;
 
-/// <summary>The available event targets (destinations such as webhooks) and the state of the event queue.</summary>
-/// <param name="Names">The target names allowed in bucket notification configurations.</param>
-/// <param name="All">Returns the targets currently subscribed to all events.</param>
-/// <param name="Full">
-/// Returns the targets whose backlog is full. A write must be rejected if it would produce an event for such a target.
-/// </param>
-/// <param name="OnCommitted">Signals that new events are available.</param>
-internal sealed record EventSubscribers(
-    ImmutableHashSet<string> Names,
-    Func<ImmutableArray<string>> All,
-    Func<ImmutableArray<string>> Full,
-    Action<EventIntent> OnCommitted
-);
-
 /// <summary>
-/// Builds the event intent for a change that is about to be made, such as an object write. An intent describes an event and lists its
-/// targets. It is committed to the metadata store together with the change.
+/// Builds the event intent for a change that is about to be made, such as an object write. An intent says who makes the change, and how. Its
+/// targets are chosen when the change commits (ADR 19).
 /// </summary>
 internal sealed class EventIntents(
     EventSubscribers subscribers,
@@ -38,172 +23,150 @@ internal sealed class EventIntents(
     /// <summary>The principal reported for lifecycle actions and access log delivery, as in AWS.</summary>
     private const string Service = "s3.amazonaws.com";
 
-    // The cache key is the configuration instance, so compiled rules are cached for the lifetime of their configuration.
-    private readonly ConditionalWeakTable<NotificationConfiguration, StrongBox<ImmutableArray<EventRule>>> _rules = [];
+    private readonly EventRouting _routing = new(subscribers, access);
 
-    /// <summary>Builds the event for a request, or returns null if there are no subscribers.</summary>
+    /// <summary>Creates the builder for a store that does not serve yet. Delivery finds the events when it starts.</summary>
+    public static EventIntents ForStartup(DeliverySettings settings, TimeProvider time) =>
+        new(
+            new EventSubscribers([], () => settings.GlobalTarget is { } all ? [all] : [], () => [], _ => { }),
+            new TargetAccess(settings, (_, _) => false, rootId: null),
+            time
+        );
+
+    /// <summary>Builds the event for a request, or returns null if its operation has none.</summary>
     /// <exception cref="S3Exception">SlowDown: the backlog of one of the event's targets is full.</exception>
     public EventIntent? ForRequest(VerifiedRequest request, S3OperationDefinition definition, BucketRecord? bucket)
     {
-        if (
-            (definition.Event is null && definition.Notification is null)
-            || Create(definition.Event, definition.Notification ?? "", bucket) is not { } intent
-        )
+        if (definition is { Event: null, Notification: null or "" })
         {
             return null;
         }
 
-        return intent with
-        {
-            RequestId = request.Incoming.RequestId,
-            Principal = S3Request.IdOf(request.Caller),
-            SourceAddress = request.Incoming.RemoteAddress?.ToString() ?? "",
-            Details = details?.Describe(request),
-        };
+        Admit(definition.Event, definition.Notification ?? "", bucket);
+        return Create(definition.Event, definition.Notification ?? "", request);
     }
 
-    /// <summary>Builds the event for a server-initiated change, or returns null if there are no subscribers.</summary>
+    /// <summary>Builds the event for a server-initiated change.</summary>
     /// <param name="type">The event type in BleepStore's own event format, or null if the change has only an S3 event name.</param>
     /// <param name="notification">
     /// The S3 event name. For deletions, omit the last component (Delete or DeleteMarkerCreated), which is determined at commit time.
     /// </param>
-    public EventIntent? ForServer(string? type, string notification, BucketRecord bucket) =>
-        Create(type, notification, bucket);
+    /// <exception cref="S3Exception">SlowDown: the backlog of one of the event's targets is full.</exception>
+    public EventIntent ForServer(string? type, string notification, BucketRecord bucket)
+    {
+        Admit(type, notification, bucket);
+        return Describe(type, notification);
+    }
+
+    /// <summary>Like <see cref="ForServer"/>, but for a change that a full backlog must not reject.</summary>
+    public EventIntent Describe(string? type, string notification = "") => Create(type, notification, request: null);
+
+    /// <inheritdoc cref="EventRouting.ListFull"/>
+    public IEnumerable<string> ListFull(EventIntent intent, BucketRecord bucket) =>
+        _routing.ListFull(intent.Type, intent.Name, bucket);
+
+    /// <summary>Returns whether any target would now receive an event of this kind from the bucket.</summary>
+    public bool HasTargets(EventIntent intent, BucketRecord bucket) =>
+        _routing.Route(intent, bucket) is { } routed
+        && (
+            !routed.Targets.IsEmpty || routed.Rules.Any(rule => rule.Names.Any(mask => EventRule.Covers(mask, intent.Name)))
+        );
+
+    /// <summary>Creates the router for the events of one command.</summary>
+    public IEventRouter CreateRouter() => new Router(_routing);
 
     /// <summary>Wakes event delivery after a change with an event has been committed.</summary>
     public void OnCommitted(EventIntent? intent)
     {
         if (intent is not null)
         {
-            subscribers.OnCommitted(intent);
+            Wake(intent.Router is Router router ? router.Routes : intent.Targets);
         }
     }
 
+    /// <summary>Wakes event delivery after a command with a router from <see cref="CreateRouter"/> has been committed.</summary>
+    public void OnRouted(IEventRouter router) => Wake(((Router)router).Routes);
+
     /// <summary>Builds the <c>s3:TestEvent</c> that is sent to the targets of a newly saved notification configuration.</summary>
-    public EventIntent? ForTest(S3Request request, NotificationConfiguration configuration) =>
-        Create(type: null, S3EventRecord.TestEvent, bucket: null, RoutesOf(configuration, request.Bucket))
-            is not { } intent
-            ? null
-            : intent with
-            {
-                RequestId = request.Incoming.RequestId,
-                BucketOwner = request.Bucket.OwnerId,
-                Principal = request.CallerId,
-            };
+    public EventIntent? ForTest(S3Request request, NotificationConfiguration configuration)
+    {
+        // AWS tests only topics and queues, and MinIO's format has no test event. A missing target cannot be tested.
+        var tested = configuration
+            .Targets.Where(target => target is { TranslatedRule: null, Kind.GetsTestEvent: true })
+            .Where(target => _routing.IsUsable(target.Name, request.Bucket))
+            .ToList();
+        if (tested.Count == 0)
+        {
+            return null;
+        }
+
+        Reject(tested.Select(target => target.Name).Where(subscribers.Full().Contains));
+        return Create(type: null, S3EventRecord.TestEvent, request.Verified) with
+        {
+            Targets = [.. tested.Select(target => new EventRoute(target.Name, target.Id).ToString())],
+            BucketOwner = request.Bucket.OwnerId,
+            Router = null,
+        };
+    }
 
     /// <summary>
     /// Returns the configuration's invalid targets: those that this server does not define, and those that the bucket's owner may not use.
     /// </summary>
     public IEnumerable<NotificationTarget> FindUnknown(NotificationConfiguration configuration, BucketRecord bucket) =>
-        configuration.Targets.Where(target =>
-            !subscribers.Names.Contains(target.Name)
-            || !access.Allows(target.Name, bucket.OwnerId)
-            || IsReserved(target, bucket)
-        );
+        configuration.Targets.Where(target => !_routing.IsUsable(target.Name, bucket) || IsReserved(target, bucket));
 
     /// <inheritdoc cref="TargetAccess.IsReserved"/>
     public bool IsReserved(NotificationTarget target, BucketRecord bucket) =>
         access.IsReserved(target.Name, bucket.OwnerId);
 
-    // Returns the routes (a target name plus a configuration ID) that receive the test event. A route with an empty configuration ID is
-    // skipped, because it uses MinIO's event format, which has no test event. So is a missing target, which there is no way to test.
-    private ImmutableArray<string> RoutesOf(NotificationConfiguration configuration, BucketRecord bucket) =>
-        [
-            .. RulesOf(configuration, bucket)
-                .Select(rule => rule.Target)
-                .Where(route =>
-                    EventRoute.Parse(route) is { ConfigurationId: not "", Target: var name }
-                    && subscribers.Names.Contains(name)
-                ),
-        ];
+    // As on AWS, a user or session is named by its unique ID, and an account by its canonical ID.
+    private static string PrincipalOf(Caller caller) =>
+        caller is Caller.Account { IdentityId: not null } or Caller.Account { IssuerArn: not null }
+            ? "AWS:" + ((Caller.Account)caller).PrincipalId
+            : S3Request.IdOf(caller);
 
-    private EventIntent? Create(string? type, string notification, BucketRecord? bucket)
+    private static void Reject(IEnumerable<string> full)
     {
-        var rules =
-            notification.Length > 0
-            && bucket is not null
-            && NotificationConfiguration.Document.Find(bucket) is { } configuration
-                ? RulesOf(configuration, bucket)
-                : [];
-        return Create(
-            type,
-            notification,
-            bucket,
-            type is null ? [] : subscribers.All(),
-            rules.RemoveAll(rule => !rule.Names.Any(mask => Matches(mask, notification)))
-        );
-    }
-
-    private EventIntent? Create(
-        string? type,
-        string notification,
-        BucketRecord? bucket,
-        ImmutableArray<string> targets,
-        ImmutableArray<EventRule> rules = default
-    )
-    {
-        rules = rules.IsDefault ? [] : rules;
-        if (targets.IsEmpty && rules.IsEmpty)
-        {
-            return null;
-        }
-
-        if (subscribers.Full() is { IsEmpty: false } full && IsForAny(full, targets, rules))
+        if (full.Any())
         {
             throw new S3Exception(S3Errors.SlowDown);
         }
+    }
 
+    private void Admit(string? type, string notification, BucketRecord? bucket) =>
+        Reject(_routing.ListFull(type ?? "", notification, bucket));
+
+    private void Wake(ImmutableArray<string> routes)
+    {
+        if (!routes.IsEmpty)
+        {
+            subscribers.OnCommitted(routes);
+        }
+    }
+
+    private EventIntent Create(string? type, string notification, VerifiedRequest? request)
+    {
         var now = time.GetUtcNow();
         var (traceParent, traceState) = EventTracing.Capture();
-        return new EventIntent(EventIds.New(now), type ?? "", RequestId: "", Service, Service, now, targets)
+        var principal = request is null ? Service : PrincipalOf(request.Caller);
+        var address = request is null ? Service : request.Incoming.RemoteAddress?.ToString() ?? "";
+        return new EventIntent(EventIds.New(now), type ?? "", request?.Incoming.RequestId ?? "", principal, address, now, [])
         {
             Name = notification,
-            BucketOwner = bucket?.OwnerId ?? "",
-            Rules = rules,
-            Details = details?.Describe(request: null),
+            Router = CreateRouter(),
+            Details = details?.Describe(request),
             TraceParent = traceParent,
             TraceState = traceState,
         };
     }
 
-    private static bool IsForAny(
-        ImmutableArray<string> names,
-        ImmutableArray<string> targets,
-        ImmutableArray<EventRule> rules
-    ) =>
-        targets
-            .Concat(rules.Select(rule => rule.Target))
-            .Any(route => names.Any(name => EventRoute.IsFor(route, name)));
+    /// <summary>Routes the events of one change, and remembers where they went. It is read only after the change has completed.</summary>
+    private sealed class Router(EventRouting routing) : IEventRouter
+    {
+        public ImmutableArray<string> Routes { get; private set; } = [];
 
-    // Drops each rule whose target the bucket owner is not allowed to use. Such a rule can exist if the configuration was saved without
-    // validation, or if the target's allowed accounts or the bucket's owner changed later.
-    private ImmutableArray<EventRule> RulesOf(NotificationConfiguration configuration, BucketRecord bucket) =>
-        RulesOf(configuration).RemoveAll(rule => !access.Allows(rule.Target, bucket.OwnerId));
+        public EventIntent? Route(EventIntent intent, BucketRecord bucket) => routing.Route(intent, bucket);
 
-    // A rule stays even if this server lacks its target, so that its events become dead letters. No target can have a slash in its name,
-    // and such a route would lead to the target that is named before the slash.
-    private ImmutableArray<EventRule> RulesOf(NotificationConfiguration configuration) =>
-        _rules
-            .GetValue(configuration, known =>
-                new([
-                    .. known
-                        .Targets.Where(target => !target.Name.Contains('/', StringComparison.Ordinal))
-                        .Select(target =>
-                            target.TranslatedRule
-                            ?? new EventRule(
-                                new EventRoute(target.Name, target.Id).ToString(),
-                                target.Events,
-                                target.Prefix ?? "",
-                                target.Suffix ?? ""
-                            )
-                        ),
-                ])
-            )
-            .Value;
-
-    // Checks whether a configured event name (the mask) covers an event. For a deletion, the last component of the event's name (Delete or
-    // DeleteMarkerCreated) is not known until commit time. The incomplete name s3:ObjectRemoved must therefore also match a mask such as
-    // s3:ObjectRemoved:Delete.
-    private static bool Matches(string mask, string notification) =>
-        EventRule.Covers(mask, notification) || mask.StartsWith(notification + ":", StringComparison.Ordinal);
+        public void OnQueued(string target) => Routes = Routes.Contains(target) ? Routes : Routes.Add(target);
+    }
 }

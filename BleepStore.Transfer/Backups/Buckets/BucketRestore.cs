@@ -12,6 +12,7 @@ using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Operations.Import;
 using BleepStore.S3.Rules.Copies;
+using BleepStore.S3.Rules.Notifications;
 using BleepStore.S3.Rules.Tiering;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
@@ -58,6 +59,7 @@ internal sealed class BucketRestore(
     RestoreDestination destinations,
     RootAccount root,
     StoreRegion region,
+    EventIntents events,
     TimeProvider time
 )
 {
@@ -66,6 +68,7 @@ internal sealed class BucketRestore(
     private const int ConcurrentLargeKeys = 3;
 
     private readonly RestorePlanner _planner = new(metadata, reader, keys, backups.Tiers);
+    private readonly RestoreEventGate _eventGate = new(events, time);
 
     public async Task RunAsync(
         IBackupTarget target,
@@ -434,13 +437,12 @@ internal sealed class BucketRestore(
 
         var encryption = await keys.CreateDefaultAsync(record, bucket, cancellationToken);
         record = record with { Encryption = encryption?.Record ?? record.Encryption };
-        var writer = new VersionWriter(metadata, blobs, context.Catalog, format, bucket, time)
-        {
-            NewKey = encryption?.Key,
-        };
         foreach (var step in steps)
         {
+            var intent = step.Mode == RestoreMode.Repair ? null : await _eventGate.AdmitAsync(bucket, record, cancellationToken);
+            var writer = new VersionWriter(metadata, blobs, context.Catalog, format, bucket, time) { NewKey = encryption?.Key, Event = intent };
             var outcome = await writer.WriteAsync(version with { Record = record }, step, cancellationToken);
+            events.OnCommitted(intent);
             if (outcome.Status == WriteStatus.ObjectChanged)
             {
                 return false;

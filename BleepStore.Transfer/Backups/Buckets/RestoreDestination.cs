@@ -7,6 +7,7 @@ using BleepStore.S3.Operations.Import;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Configurations;
 using BleepStore.S3.Rules.Copies;
+using BleepStore.S3.Rules.Notifications;
 using BleepStore.S3.Rules.Policies;
 using BleepStore.Transfer.Backups.Targets;
 
@@ -19,6 +20,7 @@ internal sealed class RestoreDestination(
     AclAdapter acls,
     CopiedPolicies policies,
     CopiedDenials denials,
+    EventIntents events,
     TimeProvider time
 )
 {
@@ -276,10 +278,9 @@ internal sealed class RestoreDestination(
     // The checks have passed for this record, and not for a bucket that a client has created since.
     private async Task<BucketRecord> CreateAsync(BucketRecord bucket, CancellationToken cancellationToken)
     {
-        var outcome = await metadata.ExecuteAsync(
-            new CreateBucket { Time = time.GetUtcNow(), Bucket = bucket },
-            cancellationToken
-        );
+        var create = new CreateBucket { Time = time.GetUtcNow(), Bucket = bucket, Event = events.Describe(EventTypes.BucketCreated) };
+        var outcome = await metadata.ExecuteAsync(create, cancellationToken);
+        events.OnCommitted(create.Event);
         var created = outcome.IsDone ? await metadata.FindBucketAsync(bucket.Name, cancellationToken) : null;
         return created
             ?? throw new BackupTargetException(

@@ -29,6 +29,8 @@ internal sealed class VersionWriter(
     /// <summary>The key with which to encrypt a plain version. Its compressed data is expanded first.</summary>
     public DataKey? NewKey { get; init; }
 
+    public EventIntent? Event { get; init; }
+
     /// <summary>Returns how many bytes <see cref="WriteAsync"/> writes to a bucket.</summary>
     public static long CountBytes(SnapshotVersion source, BucketRecord destination)
     {
@@ -219,6 +221,7 @@ internal sealed class VersionWriter(
             Bucket = bucket,
             Version = version,
             Mode = step.Mode,
+            Event = Event,
             LatestOrder = step.LatestOrder,
             VersionSalt = BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))),
         };
