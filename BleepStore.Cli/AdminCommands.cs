@@ -257,7 +257,28 @@ internal sealed class AdminCommands(CommandBuilder cli)
                 letter
             ),
             DropDeadLetters(letter),
+            ReleaseEvents(),
         };
+    }
+
+    private Command ReleaseEvents()
+    {
+        var target = Required("TARGET", "Name of the target, or queue for the server-wide events");
+        var drops = new Option<bool>("--drop-inherited")
+        {
+            Description = "First delete the events and dead letters that the original had for the target",
+        };
+        return ServerRequest(
+            "release",
+            "Let an unclaimed copy of a store deliver events to one target.",
+            parsed =>
+                EventRoutes
+                    .ReleaseEvents.Call()
+                    .With("target", parsed.GetValue(target))
+                    .With("drop_inherited", parsed.GetValue(drops) ? "true" : null),
+            target,
+            drops
+        );
     }
 
     private Command DropDeadLetters(Argument<string?> letter)

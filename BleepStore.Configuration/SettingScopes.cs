@@ -282,7 +282,7 @@ internal sealed class SettingScopes(
         [
             .. Always(
                 "queue",
-                "enabled backend consistency format targets max_attempts retry_delay max_pending on_full"
+                "enabled backend consistency format own targets max_attempts retry_delay max_pending on_full"
             ),
             .. EventSinks.All.Select(kind =>
                 Unless($"queue.{kind.Name}", If(kind.Name != backend, $"queue.backend is {backend}"))

@@ -171,13 +171,23 @@ internal static class S3Registration
         {
             var delivery = provider.GetRequiredService<EventDelivery>();
             var targets = provider.GetRequiredService<DeliverySettings>();
+            var held = provider.GetRequiredService<HeldTargets>();
             return new EventSubscribers(
                 [.. targets.Targets.Select(target => target.Name)],
                 () => delivery.GlobalTargets,
                 () => delivery.FullTargets,
                 delivery.OnCommitted
-            );
+            )
+            {
+                Held = () => held.Names,
+            };
         });
+        services.AddSingleton(provider => new HeldTargets(
+            provider.GetRequiredService<DeliverySettings>(),
+            provider.GetRequiredService<IMetadataStore>(),
+            () => provider.GetRequiredService<CloneGuard>().IsUnrecordedCopy,
+            provider.GetRequiredService<TimeProvider>()
+        ));
         services.AddSingleton(provider => new TargetAccess(
             provider.GetRequiredService<DeliverySettings>(),
             provider.GetRequiredService<AccountNames>().Matches,

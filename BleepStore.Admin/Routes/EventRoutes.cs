@@ -10,6 +10,7 @@ using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Rules.Notifications;
 using BleepStore.S3.Wire.Protocol;
+using BleepStore.Transfer.Moves;
 using static BleepStore.Admin.Routes.AdminParameter;
 
 namespace BleepStore.Admin.Routes;
@@ -21,6 +22,8 @@ namespace BleepStore.Admin.Routes;
 internal sealed class EventRoutes(
     EventDelivery delivery,
     LiveEvents live,
+    HeldTargets held,
+    HoldCondition hold,
     EventIntents intents,
     IMetadataStore metadata,
     TimeProvider time
@@ -62,6 +65,18 @@ internal sealed class EventRoutes(
         ],
     };
 
+    public static readonly AdminRoute<EventCountView> ReleaseEvents = new(
+        "POST /admin/events/release",
+        "Let an unclaimed copy of a store deliver events to one target."
+    )
+    {
+        Query =
+        [
+            RequiredText("target", "Name of the target, or queue for the server-wide events."),
+            Flag("drop_inherited", "First delete the events and dead letters that the original had for the target."),
+        ],
+    };
+
     public static readonly AdminRoute<DeadLetterPage> ListDeadLetters = new(
         "GET /admin/events/dead-letters",
         "List the events that could not be delivered."
@@ -93,6 +108,7 @@ internal sealed class EventRoutes(
             new(GetEvents, ShowAsync),
             new(StreamEvents, (_, _) => ValueTask.FromResult(AdminResponse.Lines(live.WatchAsync))),
             new(ReplayEvents, ReplayAsync),
+            new(ReleaseEvents, ReleaseAsync),
             new(ListDeadLetters, ListAsync),
             new(ResendDeadLetters, (request, token) => RemoveDeadLettersAsync(request, resend: true, token)),
             new(DeleteDeadLetters, (request, token) => RemoveDeadLettersAsync(request, resend: false, token)),
@@ -115,7 +131,7 @@ internal sealed class EventRoutes(
                             target.Name,
                             target.Delivered,
                             target.Rejected,
-                            target.PauseReason
+                            held.Names.Contains(target.Name) ? HeldTargets.Explain(target.Name) : target.PauseReason
                         )),
                 ]
             )
@@ -186,6 +202,32 @@ internal sealed class EventRoutes(
 
             after = page.NextAfter;
         }
+    }
+
+    /// <summary>Releases a held target, and returns the number of events that were dropped.</summary>
+    private async ValueTask<AdminResponse> ReleaseAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        RejectAccount(request);
+        var target = request.Query("target") ?? "";
+        var names = delivery.GetTargets().Select(known => known.Name).ToList();
+        if (!names.Contains(target))
+        {
+            var known = names.Count == 0 ? "none" : string.Join(", ", names);
+            return AdminResponse.NotFound($"The server has no such event target. It has: {known}.");
+        }
+
+        if (request.Query("drop_inherited") is not (null or "true" or "false"))
+        {
+            return AdminResponse.BadRequest("drop_inherited must be true or false.");
+        }
+
+        var drops = request.Query("drop_inherited") == "true";
+        var dropped = drops ? await held.DropInheritedAsync(target, cancellationToken) : 0;
+        await held.ReleaseAsync(target, cancellationToken);
+        await hold.UpdateAsync(cancellationToken);
+        return held.Names.Contains(target)
+            ? AdminResponse.Conflict("The server failed to record its new place at startup. Restart it, and try again.")
+            : AdminResponse.Ok(new EventCountView(dropped));
     }
 
     private async ValueTask<AdminResponse> ListAsync(AdminRequest request, CancellationToken cancellationToken)

@@ -99,7 +99,7 @@ internal static class ServerSettings
     }
 
     public static Server WithServerWideEvents(this Server server, string type) =>
-        server.WithSetting("queue.enabled", "true").WithSetting("queue.backend", type);
+        server.WithSetting("queue.enabled", "true").WithSetting("queue.backend", type).WithSetting("queue.own", "true");
 
     /// <summary>
     /// Adds a notification target for a broker type, such as <c>redis</c>. The type is also used as the target's name. The server reads the
@@ -108,6 +108,9 @@ internal static class ServerSettings
     public static Server WithNotificationTarget(this Server server, int index, string type)
     {
         server.WithSetting($"queue.targets.{index}.name", type).WithSetting($"queue.targets.{index}.type", type);
+
+        // The brokers move with the checkout, so its events need no claim.
+        server.WithSetting($"queue.targets.{index}.own", "true");
 
         // Keep bucket notifications separate from the server-wide event stream.
         return type == "redis" ? server.WithSetting($"queue.targets.{index}.stream_prefix", "notifications") : server;

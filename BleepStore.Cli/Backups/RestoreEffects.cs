@@ -43,6 +43,7 @@ internal static class RestoreEffects
             CopyCause.Restored,
             metadata,
             tiers,
+            [.. options.Queue.Targets.Select(target => target.Name).Except(options.Queue.OwnTargets)],
             bucket is not null,
             cancellationToken
         );

@@ -33,6 +33,11 @@ internal static class ClaimText
                 : $"The replication of {bucket} to {destination} stays paused, because an operator paused it.";
         }
 
+        if (report.EventTargets is { } targets)
+        {
+            yield return $"{resumed} event delivery to {string.Join(", ", targets)}, beginning with the held events.";
+        }
+
         if (report.ResumesExpiration)
         {
             yield return $"{resumed} lifecycle expiration. Its next pass deletes the restored objects that are due.";

@@ -139,12 +139,13 @@ internal sealed class RestoreMetadataCommand(CommandBuilder cli)
                 cancellationToken
             );
 
-            // A rebuilt store keeps its tiers.
+            // A rebuilt store keeps its tiers and its events.
             await cli.Errors.WriteLineAsync(
                 await HoldNotice.ForRestoreAsync(
                     CopyCause.Rebuilt,
                     metadata,
                     tiers: [],
+                    eventTargets: [],
                     holdsExpiration: false,
                     cancellationToken
                 )

@@ -38,11 +38,17 @@ internal static class QueueOptions
             .Entries("queue.targets")
             .Select(key => settings.ReadList(key + ".accounts", SettingTypes.Text))
             .ToList();
+        var own = targets.Where(target => settings.Read(target.Section + ".own", false, SettingTypes.Flag)).ToList();
         var consistency = WriteMode.WriteThrough;
         var usesCloudEvents = false;
         if (isEnabled)
         {
             targets.Add(ReadBackend(settings, environment));
+            if (settings.Read("queue.own", false, SettingTypes.Flag))
+            {
+                own.Add(targets[^1]);
+            }
+
             consistency = settings.Read(
                 "queue.consistency",
                 WriteMode.WriteThrough,
@@ -92,6 +98,7 @@ internal static class QueueOptions
                 targets.TakeLast(isEnabled ? 1 : targets.Count).Select(target => target.Sink.Kind?.Name).Distinct()
             ),
             TargetRetries = ReadRetries(settings, targets, dispatch),
+            OwnTargets = [.. own.Select(target => target.Name)],
             Consistency = consistency,
             UsesCloudEvents = usesCloudEvents,
             TargetAccounts = targets

@@ -6,8 +6,8 @@ namespace BleepStore.Events.Delivery;
 internal static class DeliveryRegistration
 {
     /// <summary>
-    /// The caller must register <c>IMetadataStore</c>, <see cref="IServerPresence"/>, <see cref="JobRunner"/>, <see cref="TargetAccess"/> and
-    /// <c>S3EventRecord</c>, and start <see cref="EventDelivery"/> if the server is writable.
+    /// The caller must register <c>IMetadataStore</c>, <see cref="IServerPresence"/>, <see cref="JobRunner"/>, <see cref="TargetAccess"/>,
+    /// <see cref="HeldTargets"/> and <c>S3EventRecord</c>, and start <see cref="EventDelivery"/> if the server is writable.
     /// </summary>
     public static IServiceCollection AddEventDelivery(this IServiceCollection services, DeliverySettings settings)
     {

@@ -42,6 +42,9 @@ internal sealed record DeliverySettings(
     /// <summary>The targets that are <see cref="EventTarget.IsPartitioned"/>.</summary>
     public ImmutableArray<string> PartitionedTargets { get; init; } = [];
 
+    /// <summary>The targets that belong to this store alone, so that a copy never holds their events.</summary>
+    public ImmutableArray<string> OwnTargets { get; init; } = [];
+
     /// <summary>The sink kind of <see cref="GlobalTarget"/>. Without a global target, the kinds of all targets, separated by commas.</summary>
     public string Backend { get; init; } = "";
 
@@ -66,6 +69,7 @@ internal sealed class EventDelivery : BackgroundService
     private readonly DeliverySettings _settings;
     private readonly DispatchContext _context;
     private readonly LiveEvents _live;
+    private readonly HeldTargets _held;
     private readonly DeliveryCounts _counts;
     private readonly IServerPresence _heartbeat;
     private readonly BacklogSampler _backlog;
@@ -73,13 +77,14 @@ internal sealed class EventDelivery : BackgroundService
     private readonly WorkSignal _hasEvents = new();
     private readonly ConcurrentDictionary<string, bool> _missing = new(StringComparer.Ordinal);
     private volatile EventDispatcher? _dispatcher;
-    private volatile IConnectedSink[] _sinks = [];
+    private volatile EventTarget[] _targets = [];
     private ImmutableArray<ServerRecord> _peers = [];
     private long _redrives;
 
     public EventDelivery(
         DeliverySettings settings,
         LiveEvents live,
+        HeldTargets held,
         IMetadataStore metadata,
         S3EventRecord record,
         DeliveryCounts counts,
@@ -92,6 +97,7 @@ internal sealed class EventDelivery : BackgroundService
     {
         _settings = settings;
         _live = live;
+        _held = held;
         _counts = counts;
         _heartbeat = heartbeat;
         _hostedSinks = hostedSinks;
@@ -150,11 +156,13 @@ internal sealed class EventDelivery : BackgroundService
     /// </summary>
     public async Task<bool> IsConnectedAsync(CancellationToken cancellationToken)
     {
+        // Connecting can change a broker's queues and streams, so a held target is left alone.
+        var sinks = _targets.Where(target => target.Released.IsCompleted).Select(target => target.Sink).OfType<IConnectedSink>();
         try
         {
             return GetTargets().All(target => target.PauseReason is null)
                 && (
-                    await Task.WhenAll(_sinks.Select(sink => sink.IsConnectedAsync(cancellationToken)))
+                    await Task.WhenAll(sinks.Select(sink => sink.IsConnectedAsync(cancellationToken)))
                         .WaitAsync(cancellationToken)
                 ).All(isUp => isUp);
         }
@@ -251,6 +259,7 @@ internal sealed class EventDelivery : BackgroundService
 
     private async Task DeliverAsync(CancellationToken cancellationToken)
     {
+        await _held.RefreshAsync(cancellationToken);
         ImmutableArray<EventTarget> targets =
         [
             .. _settings.Targets.Select(target => new EventTarget(
@@ -259,6 +268,7 @@ internal sealed class EventDelivery : BackgroundService
             )
             {
                 Retries = _settings.TargetRetries.GetValueOrDefault(target.Name),
+                Released = _held.WhenReleased(target.Name),
                 IsPartitioned = _settings.PartitionedTargets.Contains(target.Name),
             }),
         ];
@@ -270,7 +280,7 @@ internal sealed class EventDelivery : BackgroundService
             TryHandOff = row => row.Sequence <= start ? _live.TryClaim(row.Target) : LiveEvents.IsLive(row.Target),
         };
         _dispatcher = dispatcher;
-        _sinks = [.. targets.Select(target => target.Sink).OfType<IConnectedSink>()];
+        _targets = [.. targets];
         try
         {
             // The step is complete once the sinks exist. The dispatcher's loops report their own status.
@@ -280,7 +290,7 @@ internal sealed class EventDelivery : BackgroundService
         finally
         {
             _dispatcher = null;
-            _sinks = [];
+            _targets = [];
             _counts.ClearPauses();
         }
     }

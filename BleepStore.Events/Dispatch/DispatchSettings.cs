@@ -40,6 +40,9 @@ public sealed record EventTarget(string Name, IEventSink Sink)
     /// <summary>The target's own retry settings, or null to use the dispatcher's.</summary>
     internal DispatchSettings? Retries { get; init; }
 
+    /// <summary>Nothing is sent to the target until this task completes.</summary>
+    internal Task Released { get; init; } = Task.CompletedTask;
+
     /// <summary>True if the target orders only messages with the same subject, so that each key of a batch delete needs its own.</summary>
     internal bool IsPartitioned { get; init; }
 }

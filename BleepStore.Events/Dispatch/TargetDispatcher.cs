@@ -71,6 +71,7 @@ internal sealed class TargetDispatcher : IAsyncDisposable
     /// <summary>Delivers events until canceled. Unacknowledged events stay in the outbox.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
+        await _target.Released.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var recording = _tracker.RecordAsync(cancellationToken);
 
         // A step waits for as long as its target is unavailable, which the queue's own health check reports.

@@ -24,6 +24,7 @@ internal sealed class StorageOwnership(
     private const int TokenHistory = 32;
 
     private readonly OwnershipLedger _ledger = new(metadata, time, settings.Tier);
+    private readonly GatewayHold? _hold = settings is { IsRemote: true, Tier: null } ? new(metadata, time) : null;
     private readonly SemaphoreSlim _gate = new(1);
     private volatile OwnershipMismatch? _mismatch;
     private CloneGuard? _clones;
@@ -36,7 +37,7 @@ internal sealed class StorageOwnership(
     /// <summary>Decides whether the store is the original. Meaningful only for primary storage.</summary>
     public CloneGuard Clones =>
         LazyInitializer.EnsureInitialized(ref _clones, () =>
-            new CloneGuard(metadata, settings.Home, () => Mismatch, time) { SharesStorage = settings.IsRemote }
+            new CloneGuard(metadata, settings.Home, () => Mismatch, time) { SharesStorage = settings.IsRemote, HoldsGateway = () => _hold?.IsActive == true }
         );
 
     /// <summary>The state of the renewals as of the last check.</summary>
@@ -180,6 +181,11 @@ internal sealed class StorageOwnership(
                     );
                 }
 
+                if (_hold is { IsActive: true })
+                {
+                    await _hold.SetAsync(isActive: false, cancellationToken);
+                }
+
                 var marker = await ReadMarkerAsync(cancellationToken);
                 await _ledger.UpdateAsync(
                     slots =>
@@ -195,6 +201,22 @@ internal sealed class StorageOwnership(
                 );
                 await AdvanceAsync(marker, expected: null, cancellationToken);
                 return await CheckAsync(cancellationToken) is not null;
+            },
+            cancellationToken
+        );
+
+    /// <summary>Leaves gateway storage to the original until an operator claims it. Does nothing for other storage.</summary>
+    public ValueTask<bool> HoldGatewayAsync(CancellationToken cancellationToken) =>
+        ExclusivelyAsync(
+            async () =>
+            {
+                if (_hold is null)
+                {
+                    return false;
+                }
+
+                await _hold.SetAsync(isActive: true, cancellationToken);
+                return await CheckAsync(cancellationToken) is null;
             },
             cancellationToken
         );
@@ -249,6 +271,11 @@ internal sealed class StorageOwnership(
             mismatch = new(MismatchKind.Unmounted, "The storage directory was unmounted or replaced.");
         }
 
+        if (await IsHeldAsync(cancellationToken))
+        {
+            mismatch ??= new(MismatchKind.Unclaimed, "The metadata is a copy, and the original may still use the storage.");
+        }
+
         Marker = marker;
         Turns.Observe(marker.Token, TokensOf(slots, marker).LastOrDefault());
         mismatch = Combine(mismatch, slots.Where(slot => slot.Key != marker.Slot));
@@ -271,6 +298,9 @@ internal sealed class StorageOwnership(
         OwnershipToken? ConflictIn(Dictionary<string, LedgerSlot> ledger) =>
             settings.Accepts(marker.Token, TokensOf(ledger, marker)) ? null : marker.Token;
     }
+
+    private async ValueTask<bool> IsHeldAsync(CancellationToken cancellationToken) =>
+        _hold is not null && (await _hold.ReadAsync(cancellationToken) || Clones.IsUnrecordedCopy);
 
     // Any proof that the metadata is outdated takes precedence over a mere change of owner.
     private OwnershipMismatch? Combine(OwnershipMismatch? own, IEnumerable<KeyValuePair<string, LedgerSlot>> otherNodes)

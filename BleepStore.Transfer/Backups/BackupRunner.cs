@@ -94,7 +94,8 @@ internal sealed class BackupRunner(
         CancellationToken cancellationToken
     )
     {
-        if ((settings.IsScheduled || settings.Keep is not null) && Clones?.Mismatch is { } mismatch)
+        var prunes = settings.IsScheduled || settings.Keep is not null;
+        if (prunes && Clones?.Mismatch is { } mismatch && !Clones.HoldsGateway())
         {
             throw new BackupTargetException(
                 $"Scheduled backups and --keep are disabled until storage ownership is confirmed. {mismatch}"

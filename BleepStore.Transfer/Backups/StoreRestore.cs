@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Globalization;
+using BleepStore.Events.Delivery;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
@@ -246,6 +247,8 @@ internal sealed class StoreRestore(
         {
             await CarriedProperties.WriteAsync(metadata, PartialRestore.Property, snapshot, now, cancellationToken);
         }
+
+        await EventHold.BeginAsync(metadata, now, cancellationToken);
 
         // Retention removes adopted snapshots, which may hold what a partial restore lacks.
         await new CopyOrigin(CopyCause.Restored, isPartial ? [] : [snapshot]).SaveAsync(

@@ -1,3 +1,4 @@
+using BleepStore.Events.Delivery;
 using BleepStore.Maintenance.Lifecycle;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
@@ -41,6 +42,8 @@ internal static class CarriedProperties
         (BackupReceipt.Prefix, OnSameStorage),
         (ReplicationProgress.RestoredProperty, OnSameStorage),
         (ExpirationHold.Property, OnSameStorage),
+        (EventHold.Property, StoreMoves.Conversion),
+        (GatewayHold.Property, StoreMoves.Conversion),
         (PartialRestore.Property, OnSameStorage | StoreMoves.Backup),
         (OwnershipLedger.Property, StoreMoves.Conversion),
         ("tiers/", StoreMoves.Conversion),

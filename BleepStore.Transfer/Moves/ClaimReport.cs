@@ -27,6 +27,10 @@ internal sealed record ClaimReport(
     /// <summary>True if restored objects were due to expire, and waited for the claim.</summary>
     public bool ResumesExpiration { get; init; }
 
+    /// <summary>The event targets that were held, or null if there were none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public string[]? EventTargets { get; init; }
+
     /// <summary>True if a tier stays with the original, because the restore was partial.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool LeavesTiers { get; init; }

@@ -1,4 +1,5 @@
 using BleepStore.Common;
+using BleepStore.Events.Delivery;
 using BleepStore.Maintenance.Lifecycle;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
@@ -10,7 +11,7 @@ namespace BleepStore.Transfer.Moves;
 
 /// <summary>
 /// Reports and logs what the store holds back until an operator claims it (ADR 24). It derives that from the owner files, the
-/// destinations and the <see cref="ExpirationHold"/>, so it clears however the hold ends.
+/// destinations, the <see cref="EventHold"/> and the <see cref="ExpirationHold"/>, so it clears however the hold ends.
 /// A store that holds nothing back queries the metadata only after a change. Thread-safe.
 /// </summary>
 internal sealed partial class HoldCondition(
@@ -20,6 +21,7 @@ internal sealed partial class HoldCondition(
     ReplicationControl replication,
     ReplicationChanges changes,
     ExpirationHold expiration,
+    HeldTargets events,
     ReaderRegistry readers,
     JobRunner jobs,
     ILogger<HoldCondition> logger
@@ -64,6 +66,7 @@ internal sealed partial class HoldCondition(
             holdsStorage: ownership.Finding is not null,
             _destinations,
             held,
+            events.Names,
             _holdsExpiration
         );
     }
@@ -74,6 +77,7 @@ internal sealed partial class HoldCondition(
         await _gate.WaitAsync(cancellationToken);
         try
         {
+            await events.RefreshAsync(cancellationToken);
             _holdsExpiration = await expiration.IsHoldingAsync(cancellationToken);
             var notices = changes.CombineWith(readers.Elsewhere?.Servers);
             if (!ownership.Settings.IsReadOnly && (notices != _notices || FindProblem() is not null))

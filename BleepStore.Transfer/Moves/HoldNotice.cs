@@ -20,17 +20,23 @@ internal static class HoldNotice
         "run 'bleepstore storage resume-expiration'"
     );
 
+    private static readonly Part Events = new(
+        "deliver events",
+        "give it its own event targets, and run 'bleepstore events release TARGET' for each"
+    );
+
     /// <summary>Describes a running store. Returns null if nothing is held back.</summary>
     public static StatusFinding? ForServer(
         CopyCause cause,
         bool holdsStorage,
         int destinations,
         string[] tiers,
+        IReadOnlyList<string> eventTargets,
         bool holdsExpiration
     )
     {
         List<Part> parts = holdsStorage ? [Storage] : [];
-        parts.AddRange(ListParts(destinations, tiers, holdsExpiration));
+        parts.AddRange(ListParts(destinations, tiers, eventTargets, holdsExpiration));
         return parts.Count == 0 ? null : CreateFinding(Explain(cause), parts);
     }
 
@@ -40,6 +46,7 @@ internal static class HoldNotice
         CopyCause cause,
         IMetadataStore metadata,
         string[] tiers,
+        IReadOnlyList<string> eventTargets,
         bool holdsExpiration,
         CancellationToken cancellationToken
     )
@@ -47,10 +54,11 @@ internal static class HoldNotice
         var destinations = await metadata
             .EnumerateProgressAsync(cancellationToken)
             .CountAsync(entry => entry.Progress is { IsRemoved: false, IsPaused: false }, cancellationToken);
-        var parts = ListParts(destinations, tiers, holdsExpiration);
+        var parts = ListParts(destinations, tiers, eventTargets, holdsExpiration);
         var held = parts.Count == 0 ? "" : $" {DescribeHold(parts)}";
+        var release = eventTargets.Count == 0 ? "" : $" To deliver a clone's events, {Events.CloneStep}.";
         return $"{Explain(cause)}{held} If it replaces the original, stop the original, start this server, and run 'bleepstore storage claim --all'. "
-            + "For a test restore or a clone, do not run that command. See docs/operate/move.md.";
+            + "For a test restore or a clone, do not run that command.{release} See docs/operate/move.md.";
     }
 
     /// <summary>Describes an imported database, which shares the original's storage.</summary>
@@ -69,7 +77,7 @@ internal static class HoldNotice
             [Replication, Tiers]
         );
 
-    private static List<Part> ListParts(int destinations, string[] tiers, bool holdsExpiration)
+    private static List<Part> ListParts(int destinations, string[] tiers, IReadOnlyList<string> eventTargets, bool holdsExpiration)
     {
         List<Part> parts = [];
         if (destinations > 0)
@@ -83,6 +91,11 @@ internal static class HoldNotice
         {
             var noun = Plural.Noun(tiers.Length, "tier");
             parts.Add(Tiers with { Held = $"write to {noun} {string.Join(", ", tiers)}" });
+        }
+
+        if (eventTargets.Count > 0)
+        {
+            parts.Add(Events with { Held = $"deliver events to {string.Join(", ", eventTargets)}" });
         }
 
         if (holdsExpiration)
@@ -104,8 +117,10 @@ internal static class HoldNotice
 
         // A read-only server holds nothing else back.
         var steps = parts.Contains(Storage) ? [Storage.CloneStep] : parts.Select(part => part.CloneStep);
+        var canRelease = parts.Contains(Storage) && parts.Any(part => part.CloneStep == Events.CloneStep);
+        var release = canRelease ? $" To deliver a writable clone's events, {Events.CloneStep}." : "";
         var advice =
-            $"If it is a deliberate clone, claim nothing: {string.Join(", and ", steps)}. See docs/operate/move.md.";
+            $"If it is a deliberate clone, claim nothing: {string.Join(", and ", steps)}.{release} See docs/operate/move.md.";
         return finding with { Action = finding.Action with { Text = $"{finding.Action.Text} {advice}" } };
     }
 

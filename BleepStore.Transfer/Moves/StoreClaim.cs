@@ -1,3 +1,4 @@
+using BleepStore.Events.Delivery;
 using BleepStore.Maintenance.Lifecycle;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Maintenance.Settings;
@@ -23,6 +24,7 @@ internal sealed partial class StoreClaim(
     ReplicationControl replication,
     HoldCondition hold,
     ExpirationHold expiration,
+    HeldTargets events,
     BackupRunner backups,
     BackupOptions backupOptions,
     TargetOpener openTarget,
@@ -59,6 +61,8 @@ internal sealed partial class StoreClaim(
         }
 
         var holdsExpiration = await expiration.IsHoldingAsync(cancellationToken);
+        await events.RefreshAsync(cancellationToken);
+        var eventTargets = events.Names;
         if (!isDryRun)
         {
             await ClaimPrimaryAsync(needsPrimary, cancellationToken);
@@ -70,6 +74,7 @@ internal sealed partial class StoreClaim(
             }
 
             await expiration.ReleaseAsync(cancellationToken);
+            await events.ReleaseAllAsync(cancellationToken);
             await hold.UpdateAsync(cancellationToken);
             if (hold.FindProblem() is { } remaining)
             {
@@ -100,6 +105,7 @@ internal sealed partial class StoreClaim(
             OtherBackups = adoptions.Count > 1 ? [.. adoptions.Skip(1)] : null,
             HasUnverifiedReplicas = destinations.Count > 0 || wasUnverified,
             ResumesExpiration = holdsExpiration,
+            EventTargets = eventTargets.IsEmpty ? null : [.. eventTargets],
             LeavesTiers = tiers.All.Any(tier => tier.IsLeftToOriginal),
             LeavesBackups = salvaged is not null && partial is null,
             PartialAdoption = partial,

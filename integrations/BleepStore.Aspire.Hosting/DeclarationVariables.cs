@@ -39,6 +39,7 @@ internal static class DeclarationVariables
             variables[$"{entry}__TYPE"] = "webhook";
             variables[$"{entry}__URL"] = webhook.GetUrl(context.ExecutionContext);
             variables[$"{entry}__ALLOW_PRIVATE"] = "true";
+            variables[$"{entry}__OWN"] = "true";
         }
     }
 

@@ -72,6 +72,9 @@ internal static class HostedStore
         return options with
         {
             Server = options.Server with { TlsPem = inputs.TlsPem },
+
+            // Tests copy data directories freely, and bring their own targets.
+            Queue = options.Queue with { OwnTargets = [.. options.Queue.Targets.Select(target => target.Name)] },
         };
     }
 

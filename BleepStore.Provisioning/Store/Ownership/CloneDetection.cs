@@ -1,4 +1,5 @@
 using BleepStore.Common;
+using BleepStore.Events.Delivery;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
@@ -11,7 +12,7 @@ using BleepStore.Transfer.Replication;
 
 namespace BleepStore.Provisioning.Store;
 
-/// <summary>The startup step that gives the <see cref="CloneGuard"/> its evidence, and takes a copy's ownership tokens for the tiers away.</summary>
+/// <summary>The startup step that gives the <see cref="CloneGuard"/> its evidence, and withdraws a copy's rights to tiers, gateway storage and events.</summary>
 /// <param name="holdsCluster">True for a database cluster, which may have been converted from a Raft cluster.</param>
 /// <param name="place">Null unless the server is a node of a Raft cluster.</param>
 internal sealed class CloneDetection(
@@ -40,7 +41,7 @@ internal sealed class CloneDetection(
                 async previous =>
                 {
                     await RecordOriginAsync(previous, cancellationToken);
-                    await DisownTiersAsync(previous, cancellationToken);
+                    await WithdrawRightsAsync(previous, cancellationToken);
                 },
                 cancellationToken
             );
@@ -121,23 +122,28 @@ internal sealed class CloneDetection(
             : CopyCause.Moved;
     }
 
-    // An owner file tells an external database from its copies. But a data directory that was copied to another host has a valid token, and
-    // cannot see the original. A directory that was only renamed, or rebuilt from the pool's disks, keeps its tiers.
-    private async ValueTask DisownTiersAsync(string? previous, CancellationToken cancellationToken)
+    // An owner file tells an external database from its copies. But a data directory that was copied to another host has valid tokens, and
+    // cannot see the original. A directory that was only renamed, or rebuilt from the pool's disks, keeps everything.
+    private async ValueTask WithdrawRightsAsync(string? previous, CancellationToken cancellationToken)
     {
         // Without a recorded home, only another path reveals a copy. A restored store has none either, but has created its own tokens.
         var isElsewhere = previous is not null || HasOtherPath;
-        if (!isElsewhere || ownership.Settings.Database.Path is not { } path)
+        var path = ownership.Settings.Database.Path;
+        if (isElsewhere && path is not null)
         {
-            return;
+            if (await StoreHome.IsSuccessorAsync(metadata, previous ?? "", path, cancellationToken))
+            {
+                return;
+            }
+
+            await ForgetTierTokensAsync(cancellationToken);
+            await ownership.HoldGatewayAsync(cancellationToken);
         }
 
-        if (await StoreHome.IsSuccessorAsync(metadata, previous ?? "", path, cancellationToken))
+        if (isElsewhere || await IsImportedAsync(cancellationToken))
         {
-            return;
+            await EventHold.BeginAsync(metadata, time.GetUtcNow(), cancellationToken);
         }
-
-        await ForgetTierTokensAsync(cancellationToken);
     }
 
     private Task MarkCopiedClusterAsync(CancellationToken cancellationToken) =>
@@ -159,6 +165,7 @@ internal sealed class CloneDetection(
                 }
 
                 await ForgetTierTokensAsync(cancellationToken);
+                await EventHold.BeginAsync(metadata, time.GetUtcNow(), cancellationToken);
             },
             cancellationToken
         );

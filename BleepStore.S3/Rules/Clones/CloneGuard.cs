@@ -37,6 +37,9 @@ internal sealed class CloneGuard(
     /// <summary>True if another running copy could take over the primary storage, as at a cloud provider.</summary>
     public bool SharesStorage { get; init; }
 
+    /// <summary>Returns true if the store is a copy that leaves its gateway storage to the original. Its backups have their own timeline.</summary>
+    public Func<bool> HoldsGateway { get; init; } = static () => false;
+
     /// <summary>True if this is a copy, but startup has failed to record that in the metadata.</summary>
     public bool IsUnrecordedCopy => _isUnrecordedCopy;
 
@@ -104,6 +107,7 @@ internal sealed class CloneGuard(
         {
             _isUnrecordedCopy = true;
             await onCopied(previous);
+            _hasOwnedStorage = Mismatch is null;
             await UpdateAsync(ReplicationProgress.RestoredProperty, expected: null, "copied", cancellationToken);
         }
 

@@ -65,6 +65,12 @@ internal sealed class EventIntents(
     public IEnumerable<string> ListFull(EventIntent intent, BucketRecord bucket) =>
         _routing.ListFull(intent.Type, intent.Name, bucket);
 
+    /// <summary>Explains why one of the full backlogs cannot drain by itself, or returns null.</summary>
+    public string? FindHold(IEnumerable<string> full) =>
+        full.FirstOrDefault(subscribers.Held().Contains) is { } held
+            ? $"The event backlog is full. {HeldTargets.Explain(held)}"
+            : null;
+
     /// <summary>Returns whether any target would now receive an event of this kind from the bucket.</summary>
     public bool HasTargets(EventIntent intent, BucketRecord bucket) =>
         _routing.Route(intent, bucket) is { } routed
@@ -125,11 +131,11 @@ internal sealed class EventIntents(
             ? "AWS:" + ((Caller.Account)caller).PrincipalId
             : S3Request.IdOf(caller);
 
-    private static void Reject(IEnumerable<string> full)
+    private void Reject(IEnumerable<string> full)
     {
         if (full.Any())
         {
-            throw new S3Exception(S3Errors.SlowDown);
+            throw new S3Exception(FindHold(full) is { } hold ? S3Errors.SlowDown.WithMessage(hold) : S3Errors.SlowDown);
         }
     }
 

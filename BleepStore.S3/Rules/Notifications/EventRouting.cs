@@ -20,7 +20,11 @@ internal sealed record EventSubscribers(
     Func<ImmutableArray<string>> All,
     Func<ImmutableArray<string>> Full,
     Action<ImmutableArray<string>> OnCommitted
-);
+)
+{
+    /// <summary>Returns the targets that get no events until this copy of the store is claimed.</summary>
+    public Func<ImmutableArray<string>> Held { get; init; } = () => [];
+}
 
 /// <summary>Decides which targets receive a bucket's events. Thread-safe.</summary>
 internal sealed class EventRouting(EventSubscribers subscribers, TargetAccess access)

@@ -39,13 +39,9 @@ public sealed partial class OutsideEffectTests : IAsyncDisposable
         new(
             "Gateway storage",
             ["Storage/Aws/", "Storage/Azure/", "Storage/Gcp/", "Provisioning/Store/Factories/StorageFactory.cs"],
-            Reason: "It is part of the store. Its token allows one owner, and the guard takes the loss of that token as its evidence."
+            nameof(HeldCopyTests.A_copy_leaves_gateway_storage_to_an_original_that_it_cannot_see)
         ),
-        new(
-            "Event sinks",
-            ["Events/"],
-            Reason: "Events are only appended, and consumers must expect duplicates. Holding them would make a moved store reject writes."
-        ),
+        new("Event sinks", ["Events/"], nameof(HeldCopyTests.A_copy_holds_its_events_until_the_claim_and_then_delivers_them_in_order)),
         new(
             "Key services",
             ["S3/KeyServices/"],
