@@ -153,7 +153,7 @@ internal sealed class TargetDispatcher : IAsyncDisposable
         {
             var isNative = EventRoute.Parse(row.Target).ConfigurationId is null;
             var isBatched = isNative && row.Intent.Type == EventTypes.ObjectsDeleted;
-            if (batch.Count > 0 && (batch[^1].Sequence != row.Sequence || (isNative && !isBatched)))
+            if (batch.Count > 0 && (!IsNext(batch[^1], row) || (isNative && !isBatched)))
             {
                 yield return batch.DrainToImmutable();
             }
@@ -173,6 +173,10 @@ internal sealed class TargetDispatcher : IAsyncDisposable
             yield return batch.DrainToImmutable();
         }
     }
+
+    // In a versioned bucket, a gap between the sequencers may be an event that has already been delivered.
+    private static bool IsNext(OutboxEvent previous, OutboxEvent row) =>
+        previous.Sequence == row.Sequence && (row.Order <= previous.Order + 1 || S3EventRecord.FindVersionId(row) is null);
 
     private void Start(ImmutableArray<OutboxEvent> rows, CancellationToken cancellationToken)
     {

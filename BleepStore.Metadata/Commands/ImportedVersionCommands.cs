@@ -217,12 +217,12 @@ internal sealed record ChangeImportedVersion : MetadataCommand<WriteOutcome>
                 );
             }
 
-            transaction.PublishRemoval(Event, bucket, version, current, transaction.NextOrder(Time));
             if (Origin is null)
             {
                 transaction.HideKept(bucket, version, Time);
             }
 
+            transaction.PublishRemoval(Event, bucket, version, current, transaction.NextOrder(Time));
             transaction.LogRemoval(bucket, version, Time);
             transaction.ReplicateRemoval(bucket, [version], Time, Origin);
             return new WriteOutcome(WriteStatus.Done);

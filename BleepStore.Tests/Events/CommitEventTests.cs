@@ -166,6 +166,10 @@ public sealed class CommitEventTests : IAsyncLifetime
         );
 
         TargetDispatcher.Group(rows).Select(group => string.Concat(group.Select(row => row.Ordinal))).ShouldBe(["01", "2", "3"]);
+
+        // The event in between has been delivered.
+        var rest = rows.Where(row => row.Ordinal != 2).Select(row => row with { VersionId = "v1" });
+        TargetDispatcher.Group(rest).Select(group => group.Length).ShouldBe([2, 1]);
     }
 
     private static JsonNode DataOf(EventMessage message) => JsonNode.Parse(message.Body.Span)!["data"]!;

@@ -58,7 +58,7 @@ internal static class HoldNotice
         var held = parts.Count == 0 ? "" : $" {DescribeHold(parts)}";
         var release = eventTargets.Count == 0 ? "" : $" To deliver a clone's events, {Events.CloneStep}.";
         return $"{Explain(cause)}{held} If it replaces the original, stop the original, start this server, and run 'bleepstore storage claim --all'. "
-            + "For a test restore or a clone, do not run that command.{release} See docs/operate/move.md.";
+            + $"For a test restore or a clone, do not run that command.{release} See docs/operate/move.md.";
     }
 
     /// <summary>Describes an imported database, which shares the original's storage.</summary>
