@@ -85,7 +85,9 @@ internal sealed class RandomChanges(TestDeployment[] nodes, string backups, Rand
 
                 break;
             case 1:
-                await Node.RunSuccessfullyAsync("bucket", "rewind", "versioned/b", "--to", _rewindTime, "--yes");
+                // The exit code is 1 if a version from that time has been deleted.
+                var rewind = await Node.RunAsync("bucket", "rewind", "versioned", "--to", _rewindTime, "--delete-uncertain", "--yes");
+                rewind.Output.ShouldContain(" checked, ");
                 break;
             case 2:
                 await Node.RunSuccessfullyAsync("events", "replay", Pick(Buckets), "--prefix", "a");
