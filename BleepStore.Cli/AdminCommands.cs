@@ -230,7 +230,7 @@ internal sealed class AdminCommands(CommandBuilder cli)
         };
         return new Command("events", "Inspect and manage event delivery on a running server.")
         {
-            ServerRequest("show", "Show the queue depth and the status of each target.", _ =>
+            ServerRequest("show", "Show the queue depth, the status of each target, and stuck events.", _ =>
                 EventRoutes.GetEvents.Call()
             ),
             cli.CreateAdmin("tail", "Print events as they occur, until Ctrl-C.", [], (_, client, cancellationToken) =>
@@ -256,7 +256,7 @@ internal sealed class AdminCommands(CommandBuilder cli)
                 parsed => SelectLetters(EventRoutes.ResendDeadLetters.Call(), parsed.GetValue(letter)),
                 letter
             ),
-            DropDeadLetters(letter),
+            DropDeadLetters(),
             ReleaseEvents(),
         };
     }
@@ -281,16 +281,21 @@ internal sealed class AdminCommands(CommandBuilder cli)
         );
     }
 
-    private Command DropDeadLetters(Argument<string?> letter)
+    private Command DropDeadLetters()
     {
+        var letter = new Argument<string?>("LETTER")
+        {
+            Description = "ID from 'bleepstore events dead-letters', or of a stuck event from 'bleepstore events show' (default: all dead letters)",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
         var yes = new Option<bool>("--yes")
         {
             Description = "Do not ask for confirmation before deleting all dead letters",
         };
-        var target = new Option<string?>("--target") { Description = "Delete only the dead letters of this event target" };
+        var target = new Option<string?>("--target") { Description = "Delete only the dead letters of this event target", HelpName = "NAME" };
         return cli.CreateAdmin(
             "drop",
-            "Permanently delete one dead letter, or all dead letters if LETTER is omitted.",
+            "Permanently delete one dead letter or stuck event, or all dead letters if LETTER is omitted.",
             [letter, target, yes],
             async (parsed, client, cancellationToken) =>
             {

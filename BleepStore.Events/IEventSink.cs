@@ -33,4 +33,7 @@ public sealed class EventSinkUnavailableException(string message, Exception? inn
 {
     /// <summary>How long the broker asked publishers to wait, or null to use the normal backoff.</summary>
     public TimeSpan? RetryAfter { get; init; }
+
+    /// <summary>True if the failure looks like an outage, but the receiver may only be unable to process this event.</summary>
+    internal bool MayBeCausedByEvent { get; init; }
 }

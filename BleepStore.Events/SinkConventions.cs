@@ -27,8 +27,9 @@ internal static class SinkConventions
         string broker,
         string cause,
         Exception? exception = null,
-        TimeSpan? retryAfter = null
-    ) => new($"{broker} is not accepting events: {cause.TrimEnd('.')}.", exception) { RetryAfter = retryAfter };
+        TimeSpan? retryAfter = null,
+        bool mayBeCausedByEvent = false
+    ) => new($"{broker} is not accepting events: {cause.TrimEnd('.')}.", exception) { RetryAfter = retryAfter, MayBeCausedByEvent = mayBeCausedByEvent };
 
     /// <summary>Creates the exception for a rejected event.</summary>
     public static EventRefusedException Rejected(string broker, string cause, Exception? exception = null) =>

@@ -32,6 +32,8 @@ internal sealed class EventRoutes(
     private const int PageSize = 100;
     private const int MaxPageSize = 1000;
 
+    private readonly StuckEvents _stuck = new(delivery, metadata, time);
+
     private static readonly AdminParameter Letter = Text("letter", "ID of one dead letter.");
     private static readonly AdminParameter All = Flag("all", "Select all dead letters.");
     private static readonly AdminParameter Target = Text("target", "Select all dead letters of this event target.");
@@ -97,10 +99,10 @@ internal sealed class EventRoutes(
 
     public static readonly AdminRoute<EventCountView> DeleteDeadLetters = new(
         "DELETE /admin/events/dead-letters",
-        "Delete one dead letter, those of one target, or all of them."
+        "Delete one dead letter or stuck event, the dead letters of one target, or all dead letters."
     )
     {
-        Query = [Letter, Target, All],
+        Query = [Text("letter", "ID of one dead letter or stuck event."), Target, All],
     };
 
     public IEnumerable<BoundRoute> Routes =>
@@ -118,6 +120,7 @@ internal sealed class EventRoutes(
     {
         var waiting = await metadata.CountEventsAsync(cancellationToken);
         var oldest = (await metadata.ReadOutboxAsync(0, 1, cancellationToken)).FirstOrDefault();
+        var stuck = await _stuck.ListAsync(cancellationToken);
         return AdminResponse.Ok(
             new EventsView(
                 waiting.Events,
@@ -133,7 +136,8 @@ internal sealed class EventRoutes(
                             target.Rejected,
                             held.Names.Contains(target.Name) ? HeldTargets.Explain(target.Name) : target.PauseReason
                         )),
-                ]
+                ],
+                [.. stuck.Select(entry => ToView(entry.Stuck, entry.Rows[0]))]
             )
         );
     }
@@ -243,9 +247,9 @@ internal sealed class EventRoutes(
             new DeadLetterPage(
                 [
                     .. letters.Select(letter => new DeadLetterView(
-                        FormatPosition(letter),
+                        FormatPosition(letter.Event),
                         letter.Event.Id,
-                        letter.Event.Intent.Type.Length > 0 ? letter.Event.Intent.Type : letter.Event.Intent.Name,
+                        TypeOf(letter.Event),
                         letter.Event.Target,
                         letter.Event.Bucket,
                         letter.Event.Key,
@@ -255,14 +259,14 @@ internal sealed class EventRoutes(
                         letter.FailedAt
                     )),
                 ],
-                letters.Length == limit ? FormatPosition(letters[^1]) : null
+                letters.Length == limit ? FormatPosition(letters[^1].Event) : null
             )
         );
     }
 
     /// <summary>
     /// Resends or deletes dead letters, and returns their number. The query selects one (<c>letter=ID</c>) or all (<c>all=true</c>).
-    /// A deletion can also select those of one target (<c>target=NAME</c>).
+    /// A deletion can also select those of one target (<c>target=NAME</c>), or a stuck event.
     /// </summary>
     private async ValueTask<AdminResponse> RemoveDeadLettersAsync(
         AdminRequest request,
@@ -284,6 +288,11 @@ internal sealed class EventRoutes(
         }
 
         var taken = named is { } position ? await TakeAsync([position]) : 0;
+        if (named is { } stuck && taken == 0 && !resend)
+        {
+            taken = await _stuck.DropAsync(stuck, cancellationToken);
+        }
+
         (long, int)? after = null;
         for (var hasMore = named is null; hasMore; )
         {
@@ -321,8 +330,13 @@ internal sealed class EventRoutes(
         }
     }
 
-    private static string FormatPosition(DeadLetter letter) =>
-        string.Create(CultureInfo.InvariantCulture, $"{letter.Event.Sequence}.{letter.Event.Ordinal}");
+    private static StuckEventView ToView(StuckEvent stuck, OutboxEvent row) =>
+        new(FormatPosition(row), row.Id, TypeOf(row), row.Target, row.Bucket, row.Key, stuck.Reason, stuck.FailingSince);
+
+    private static string TypeOf(OutboxEvent row) => row.Intent.Type.Length > 0 ? row.Intent.Type : row.Intent.Name;
+
+    private static string FormatPosition(OutboxEvent row) =>
+        string.Create(CultureInfo.InvariantCulture, $"{row.Sequence}.{row.Ordinal}");
 
     private static (long Sequence, int Ordinal)? ParsePosition(string? text) =>
         text is null ? null
@@ -341,13 +355,17 @@ internal sealed class EventRoutes(
     /// <param name="IsFull">True while the backlog of any target is full. The server then rejects writes that would generate events for
     /// that target.</param>
     /// <param name="Targets">The delivery counts for each target. They reset when the server that delivers events restarts.</param>
+    /// <param name="Stuck">The oldest events of each target on which it has failed. Each holds up the later events of its key.</param>
     internal sealed record EventsView(
         long Pending,
         long DeadLetters,
         DateTimeOffset? OldestAt,
         bool IsFull,
-        ImmutableArray<TargetView> Targets
+        ImmutableArray<TargetView> Targets,
+        ImmutableArray<StuckEventView> Stuck
     );
+
+    internal sealed record StuckEventView(string Letter, string Id, string Type, string Target, string Bucket, string Key, string Reason, DateTimeOffset FailingSince);
 
     internal sealed record TargetView(string Name, long Delivered, long Refused, string? Fault);
 

@@ -139,7 +139,7 @@ internal sealed class EventDelivery : BackgroundService
         return
         [
             .. _settings.Targets.Select(target =>
-                reported.FirstOrDefault(status => status.Name == target.Name) ?? _counts.GetStatus(target.Name)
+                reported.FirstOrDefault(status => status.Name == target.Name) ?? _counts.GetStatus(target.Name) with { Stuck = _dispatcher?.ListStuck(target.Name) ?? [] }
             ),
         ];
     }

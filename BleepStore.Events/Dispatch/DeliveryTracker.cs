@@ -16,8 +16,19 @@ internal sealed class DeliveryTracker(string target, DispatchContext dispatch) :
 
     private readonly Lock _lock = new();
     private readonly HashSet<(long Sequence, int Ordinal)> _inFlight = [];
+    private readonly HashSet<(long Sequence, int Ordinal)> _acknowledged = [];
     private readonly Queue<(OutboxEvent Row, DeadLetter? Letter)> _completed = [];
     private readonly SemaphoreSlim _signal = new(0);
+
+    /// <summary>Call it before each read of the outbox. A page can contain events that are acknowledged while it is processed.</summary>
+    public void BeginRead()
+    {
+        lock (_lock)
+        {
+            _inFlight.ExceptWith(_acknowledged);
+            _acknowledged.Clear();
+        }
+    }
 
     /// <summary>Marks an event as in flight. Returns false if it already is.</summary>
     public bool TryTrack(OutboxEvent row)
@@ -25,6 +36,15 @@ internal sealed class DeliveryTracker(string target, DispatchContext dispatch) :
         lock (_lock)
         {
             return _inFlight.Add(row.Place);
+        }
+    }
+
+    /// <summary>Stops tracking events that have no result.</summary>
+    public void Forget(IEnumerable<OutboxEvent> rows)
+    {
+        lock (_lock)
+        {
+            _inFlight.ExceptWith(rows.Select(row => row.Place));
         }
     }
 
@@ -85,7 +105,7 @@ internal sealed class DeliveryTracker(string target, DispatchContext dispatch) :
         {
             // Stop tracking the events before they become dead letters. A dead letter can be requeued immediately. If the event were still
             // tracked at that point, the dispatcher would consider it in flight and skip it.
-            Untrack(letters.Select(letter => letter.Event.Place));
+            Forget(letters.Select(letter => letter.Event));
             await dispatch.Metadata.ExecuteAsync(
                 new GiveUpEvents { Time = dispatch.Time.GetUtcNow(), Letters = letters },
                 CancellationToken.None
@@ -102,15 +122,10 @@ internal sealed class DeliveryTracker(string target, DispatchContext dispatch) :
                 new AcknowledgeEvents { Time = dispatch.Time.GetUtcNow(), Events = positions },
                 CancellationToken.None
             );
-            Untrack(positions);
-        }
-    }
-
-    private void Untrack(IEnumerable<(long Sequence, int Ordinal)> positions)
-    {
-        lock (_lock)
-        {
-            _inFlight.ExceptWith(positions);
+            lock (_lock)
+            {
+                _acknowledged.UnionWith(positions);
+            }
         }
     }
 

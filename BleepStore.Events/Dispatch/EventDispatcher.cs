@@ -69,6 +69,9 @@ public sealed class EventDispatcher : IAsyncDisposable
     /// </summary>
     internal Func<OutboxEvent, bool> TryHandOff { get; init; } = _ => false;
 
+    /// <inheritdoc cref="TargetDispatcher.ListStuck"/>
+    internal ImmutableArray<StuckEvent> ListStuck(string target) => _targets[_names.IndexOf(target)].ListStuck();
+
     /// <summary>Signals that new events are available.</summary>
     public void Wake()
     {

@@ -65,7 +65,7 @@ internal sealed class WebhookSink : IEventSink
             var client = await _client.GetAsync(cancellationToken);
             if (await TrySendAsync(client, message, cancellationToken) is { } failure)
             {
-                if (failure is EventSinkUnavailableException unavailable)
+                if (failure is EventSinkUnavailableException { MayBeCausedByEvent: false } unavailable)
                 {
                     _lastOutage = unavailable;
                 }
@@ -122,10 +122,10 @@ internal sealed class WebhookSink : IEventSink
                     || !(WasClosed(e) || (isConnectTimeout && Interlocked.Read(ref _responses) > responses))
                 )
                 {
-                    return Unavailable(
-                        e is OperationCanceledException ? "the request timed out" : SinkConventions.CauseOf(e),
-                        e
-                    );
+                    // A receiver that hangs or crashes may do so only on this event.
+                    var cause = e is OperationCanceledException ? "the request timed out" : SinkConventions.CauseOf(e);
+                    var wasSent = WasClosed(e) || timeout.IsCancellationRequested;
+                    return SinkConventions.Unavailable(Receiver, cause, e, mayBeCausedByEvent: wasSent);
                 }
             }
         }
@@ -193,6 +193,7 @@ internal sealed class WebhookSink : IEventSink
             403 when retryAfter is not null => Pause(cause),
             >= 400 and < 500 => SinkConventions.Rejected(Receiver, cause),
             >= 300 and < 400 => Pause($"{cause}, and redirects are not followed"),
+            not 503 when !response.Headers.Contains("Retry-After") => SinkConventions.Unavailable(Receiver, cause, mayBeCausedByEvent: true),
             _ => Pause(cause),
         };
 

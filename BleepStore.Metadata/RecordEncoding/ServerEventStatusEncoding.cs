@@ -22,6 +22,11 @@ internal static class ServerEventStatusEncoding
             writer.Number(2, target.Delivered);
             writer.Number(3, target.Rejected);
             writer.OptionalText(4, target.PauseReason);
+            foreach (var stuck in target.Stuck)
+            {
+                WriteStuck(writer, 5, stuck);
+            }
+
             writer.EndMessage(targetStart);
         }
 
@@ -58,6 +63,39 @@ internal static class ServerEventStatusEncoding
         return status;
     }
 
+    private static void WriteStuck(RecordWriter writer, int field, StuckEvent stuck)
+    {
+        var start = writer.BeginMessage(field);
+        writer.Number(1, stuck.Sequence);
+        writer.Time(2, stuck.FailingSince);
+        writer.Text(3, stuck.Reason);
+        foreach (var ordinal in stuck.Ordinals)
+        {
+            // The writer omits a zero.
+            writer.Number(4, ordinal + 1);
+        }
+
+        writer.EndMessage(start);
+    }
+
+    private static StuckEvent ReadStuck(RecordReader reader)
+    {
+        var stuck = new StuckEvent(Sequence: 0, Ordinals: [], FailingSince: default, Reason: "");
+        while (reader.Next(out var field))
+        {
+            stuck = field switch
+            {
+                1 => stuck with { Sequence = reader.Number() },
+                2 => stuck with { FailingSince = reader.Time() },
+                3 => stuck with { Reason = reader.Text() },
+                4 => stuck with { Ordinals = stuck.Ordinals.Add(reader.Int32() - 1) },
+                _ => stuck,
+            };
+        }
+
+        return stuck;
+    }
+
     private static EventTargetStatus ReadTarget(RecordReader reader)
     {
         var target = new EventTargetStatus("", Delivered: 0, Rejected: 0, PauseReason: null);
@@ -76,6 +114,9 @@ internal static class ServerEventStatusEncoding
                     break;
                 case 4:
                     target = target with { PauseReason = reader.Text() };
+                    break;
+                case 5:
+                    target = target with { Stuck = target.Stuck.Add(ReadStuck(reader.Message())) };
                     break;
             }
         }

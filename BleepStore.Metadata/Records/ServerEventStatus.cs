@@ -22,4 +22,17 @@ public sealed record ServerEventStatus(string? LiveTarget, long Redrives, Immuta
 /// <param name="Delivered">The number of acknowledged events since the delivering server started.</param>
 /// <param name="Rejected">The number of rejected attempts since the delivering server started.</param>
 /// <param name="PauseReason">Why delivery is paused, or null if it is running.</param>
-public sealed record EventTargetStatus(string Name, long Delivered, long Rejected, string? PauseReason);
+public sealed record EventTargetStatus(string Name, long Delivered, long Rejected, string? PauseReason)
+{
+    /// <summary>The oldest events on which the target has failed.</summary>
+    internal ImmutableArray<StuckEvent> Stuck { get; init; } = [];
+}
+
+/// <summary>A message on which its target has failed, and that holds up the later events of its keys.</summary>
+/// <param name="Sequence">The sequence number of its rows in the outbox.</param>
+/// <param name="Ordinals">The ordinals of its rows. A batch delete has several.</param>
+internal sealed record StuckEvent(long Sequence, ImmutableArray<int> Ordinals, DateTimeOffset FailingSince, string Reason)
+{
+    public static StuckEvent Of(ImmutableArray<OutboxEvent> rows, DateTimeOffset failingSince, string reason) =>
+        new(rows[0].Sequence, [.. rows.Select(row => row.Ordinal)], failingSince, reason);
+}

@@ -9,6 +9,7 @@ using BleepStore.Configuration.Sources;
 using BleepStore.Events;
 using BleepStore.Events.Delivery;
 using BleepStore.Events.Dispatch;
+using BleepStore.Metadata;
 using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -49,6 +50,29 @@ public sealed class EventCommandTests : IAsyncDisposable
         await TestTimeout.UntilAsync(() => _sink.Taken.Length == 2);
         _sink.Taken.Select(message => message.Subject).ShouldBe(["photos/a", "photos/b"], ignoreOrder: true);
         await TestTimeout.UntilAsync(async () => (await AskAsync(server, "show"))["pending"]!.GetValue<long>() == 0);
+    }
+
+    [Fact]
+    public async Task A_stuck_event_can_be_seen_and_dropped_and_its_key_then_continues()
+    {
+        _sink.Before = message =>
+            message.Type == EventTypes.ObjectCreated
+                ? Task.FromException(new EventSinkUnavailableException("it returned 500") { MayBeCausedByEvent = true })
+                : Task.CompletedTask;
+        await using var server = await StartAsync();
+        await server.Client.PutBucketAsync("photos", Token);
+        await PutAsync(server.Client, "a");
+        await server.Client.DeleteObjectAsync("photos", "a", Token);
+        await TestTimeout.UntilAsync(async () => (await AskAsync(server, "show"))["stuck"]!.AsArray().Count > 0);
+
+        var stuck = (await AskAsync(server, "show"))["stuck"]!.AsArray().ShouldHaveSingleItem()!;
+        $"{stuck["type"]} {stuck["key"]} {stuck["reason"]}".ShouldBe("object.created a it returned 500");
+        var waiting = (await server.Services.GetRequiredService<IMetadataStore>().ReadOutboxAsync(0, 10, Token))[^1];
+        ((int)(await AskAsync(server, "drop", $"{waiting.Sequence}.0"))["taken"]!).ShouldBe(0);
+        ((int)(await AskAsync(server, "drop", (string)stuck["letter"]!))["taken"]!).ShouldBe(1);
+
+        (await AskAsync(server, "show"))["stuck"]!.AsArray().ShouldBeEmpty();
+        await TestTimeout.UntilAsync(() => _sink.Taken.Any(message => message.Type == EventTypes.ObjectDeleted));
     }
 
     [Theory]

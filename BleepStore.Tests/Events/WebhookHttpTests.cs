@@ -95,6 +95,28 @@ public sealed class WebhookHttpTests
         requests.ShouldBe(WebhookSink.MaxConcurrentRequests);
     }
 
+    [Theory]
+    [InlineData(500, null, true)]
+    [InlineData(502, null, true)]
+    [InlineData(504, null, true)]
+    [InlineData(500, "5", false)]
+    [InlineData(503, null, false)]
+    [InlineData(429, null, false)]
+    [InlineData(401, null, false)]
+    [InlineData(307, null, false)]
+    public async Task Only_a_server_error_may_be_caused_by_the_event(int status, string? retryAfter, bool expected)
+    {
+        await using var receiver = await HttpReceiver.StartAsync(context =>
+        {
+            context.Response.StatusCode = status;
+            context.Response.Headers.RetryAfter = retryAfter;
+            return Task.CompletedTask;
+        });
+        await using var sink = CreateSink(receiver);
+
+        (await Should.ThrowAsync<EventSinkUnavailableException>(PublishAsync(sink))).MayBeCausedByEvent.ShouldBe(expected);
+    }
+
     [Fact]
     [RealDeadlines]
     public async Task The_timeout_starts_when_a_request_leaves_the_queue()
