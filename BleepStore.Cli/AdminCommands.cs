@@ -285,14 +285,19 @@ internal sealed class AdminCommands(CommandBuilder cli)
     {
         var letter = new Argument<string?>("LETTER")
         {
-            Description = "ID from 'bleepstore events dead-letters', or of a stuck event from 'bleepstore events show' (default: all dead letters)",
+            Description =
+                "ID from 'bleepstore events dead-letters', or of a stuck event from 'bleepstore events show' (default: all dead letters)",
             Arity = ArgumentArity.ZeroOrOne,
         };
         var yes = new Option<bool>("--yes")
         {
             Description = "Do not ask for confirmation before deleting all dead letters",
         };
-        var target = new Option<string?>("--target") { Description = "Delete only the dead letters of this event target", HelpName = "NAME" };
+        var target = new Option<string?>("--target")
+        {
+            Description = "Delete only the dead letters of this event target",
+            HelpName = "NAME",
+        };
         return cli.CreateAdmin(
             "drop",
             "Permanently delete one dead letter or stuck event, or all dead letters if LETTER is omitted.",
@@ -314,7 +319,11 @@ internal sealed class AdminCommands(CommandBuilder cli)
                 }
 
                 var result = await client.SendAsync(
-                    SelectLetters(EventRoutes.DeleteDeadLetters.Call(), parsed.GetValue(letter), parsed.GetValue(target)),
+                    SelectLetters(
+                        EventRoutes.DeleteDeadLetters.Call(),
+                        parsed.GetValue(letter),
+                        parsed.GetValue(target)
+                    ),
                     cancellationToken
                 );
                 if (dropsAll && scope.Length == 0)

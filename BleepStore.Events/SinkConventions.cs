@@ -29,7 +29,12 @@ internal static class SinkConventions
         Exception? exception = null,
         TimeSpan? retryAfter = null,
         bool mayBeCausedByEvent = false
-    ) => new($"{broker} is not accepting events: {cause.TrimEnd('.')}.", exception) { RetryAfter = retryAfter, MayBeCausedByEvent = mayBeCausedByEvent };
+    ) =>
+        new($"{broker} is not accepting events: {cause.TrimEnd('.')}.", exception)
+        {
+            RetryAfter = retryAfter,
+            MayBeCausedByEvent = mayBeCausedByEvent,
+        };
 
     /// <summary>Creates the exception for a rejected event.</summary>
     public static EventRefusedException Rejected(string broker, string cause, Exception? exception = null) =>

@@ -331,7 +331,16 @@ internal sealed class EventRoutes(
     }
 
     private static StuckEventView ToView(StuckEvent stuck, OutboxEvent row) =>
-        new(FormatPosition(row), row.Id, TypeOf(row), row.Target, row.Bucket, row.Key, stuck.Reason, stuck.FailingSince);
+        new(
+            FormatPosition(row),
+            row.Id,
+            TypeOf(row),
+            row.Target,
+            row.Bucket,
+            row.Key,
+            stuck.Reason,
+            stuck.FailingSince
+        );
 
     private static string TypeOf(OutboxEvent row) => row.Intent.Type.Length > 0 ? row.Intent.Type : row.Intent.Name;
 
@@ -365,7 +374,16 @@ internal sealed class EventRoutes(
         ImmutableArray<StuckEventView> Stuck
     );
 
-    internal sealed record StuckEventView(string Letter, string Id, string Type, string Target, string Bucket, string Key, string Reason, DateTimeOffset FailingSince);
+    internal sealed record StuckEventView(
+        string Letter,
+        string Id,
+        string Type,
+        string Target,
+        string Bucket,
+        string Key,
+        string Reason,
+        DateTimeOffset FailingSince
+    );
 
     internal sealed record TargetView(string Name, long Delivered, long Refused, string? Fault);
 

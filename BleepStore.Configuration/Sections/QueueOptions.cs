@@ -106,7 +106,10 @@ internal static class QueueOptions
                 .Where(entry => !entry.Value.IsEmpty)
                 .DistinctBy(entry => entry.Key, StringComparer.Ordinal)
                 .ToImmutableDictionary(StringComparer.Ordinal),
-            PartitionedTargets = [.. targets.Where(target => target.Sink.Kind?.Name == "kafka").Select(target => target.Name)],
+            PartitionedTargets =
+            [
+                .. targets.Where(target => target.Sink.Kind?.Name == "kafka").Select(target => target.Name),
+            ],
             RedisTargets =
             [
                 .. targets

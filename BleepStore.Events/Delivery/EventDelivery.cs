@@ -117,7 +117,8 @@ internal sealed class EventDelivery : BackgroundService
     }
 
     /// <summary>The targets whose backlog is full. Writes that generate events for them must be rejected.</summary>
-    public ImmutableArray<string> FullTargets => _dispatcher?.FullTargets ?? _backlog.FullTargets.AddRange(LeaderStatus?.FullMissingTargets ?? []);
+    public ImmutableArray<string> FullTargets =>
+        _dispatcher?.FullTargets ?? _backlog.FullTargets.AddRange(LeaderStatus?.FullMissingTargets ?? []);
 
     public bool IsFull => !FullTargets.IsEmpty;
 
@@ -139,7 +140,11 @@ internal sealed class EventDelivery : BackgroundService
         return
         [
             .. _settings.Targets.Select(target =>
-                reported.FirstOrDefault(status => status.Name == target.Name) ?? _counts.GetStatus(target.Name) with { Stuck = _dispatcher?.ListStuck(target.Name) ?? [] }
+                reported.FirstOrDefault(status => status.Name == target.Name)
+                ?? _counts.GetStatus(target.Name) with
+                {
+                    Stuck = _dispatcher?.ListStuck(target.Name) ?? [],
+                }
             ),
         ];
     }
@@ -157,7 +162,10 @@ internal sealed class EventDelivery : BackgroundService
     public async Task<bool> IsConnectedAsync(CancellationToken cancellationToken)
     {
         // Connecting can change a broker's queues and streams, so a held target is left alone.
-        var sinks = _targets.Where(target => target.Released.IsCompleted).Select(target => target.Sink).OfType<IConnectedSink>();
+        var sinks = _targets
+            .Where(target => target.Released.IsCompleted)
+            .Select(target => target.Sink)
+            .OfType<IConnectedSink>();
         try
         {
             return GetTargets().All(target => target.PauseReason is null)
@@ -305,7 +313,9 @@ internal sealed class EventDelivery : BackgroundService
         {
             FullMissingTargets = _dispatcher?.FullMissingTargets ?? [],
         };
-        return status is { LiveTarget: null, Redrives: 0, Targets.IsEmpty: true, FullMissingTargets.IsEmpty: true } ? null : status;
+        return status is { LiveTarget: null, Redrives: 0, Targets.IsEmpty: true, FullMissingTargets.IsEmpty: true }
+            ? null
+            : status;
     }
 
     private void OnPeersRead(ImmutableArray<ServerRecord> peers)

@@ -16,7 +16,11 @@ internal sealed record EventHold(long Sequence, DateTimeOffset Since, ImmutableA
     public const string Property = "event_hold";
 
     /// <summary>Holds every target, including those that were released in the store that this one was copied from.</summary>
-    public static async Task BeginAsync(IMetadataStore metadata, DateTimeOffset now, CancellationToken cancellationToken)
+    public static async Task BeginAsync(
+        IMetadataStore metadata,
+        DateTimeOffset now,
+        CancellationToken cancellationToken
+    )
     {
         var activity = await metadata.ReadActivityAsync(cancellationToken);
         await UpdateAsync(metadata, _ => new EventHold(activity.LatestSequence, now, []), now, cancellationToken);
@@ -60,5 +64,8 @@ internal sealed record EventHold(long Sequence, DateTimeOffset Since, ImmutableA
             : null;
 
     private string Format() =>
-        string.Join(' ', Released.Insert(0, string.Create(CultureInfo.InvariantCulture, $"{Sequence} {Since.UtcTicks}")));
+        string.Join(
+            ' ',
+            Released.Insert(0, string.Create(CultureInfo.InvariantCulture, $"{Sequence} {Since.UtcTicks}"))
+        );
 }

@@ -70,7 +70,13 @@ internal sealed class HeldTargets(
     {
         await EventHold.UpdateAsync(
             metadata,
-            hold => hold is null || hold.Released.Contains(target) ? hold : hold with { Released = hold.Released.Add(target) },
+            hold =>
+                hold is null || hold.Released.Contains(target)
+                    ? hold
+                    : hold with
+                    {
+                        Released = hold.Released.Add(target),
+                    },
             time.GetUtcNow(),
             cancellationToken
         );
@@ -87,7 +93,10 @@ internal sealed class HeldTargets(
 
         var dropped = 0;
         var position = 0L;
-        while (position < hold.Sequence && await metadata.ReadOutboxAsync(position, PageSize, cancellationToken) is [.., var last] rows)
+        while (
+            position < hold.Sequence
+            && await metadata.ReadOutboxAsync(position, PageSize, cancellationToken) is [.., var last] rows
+        )
         {
             var drop = new AcknowledgeEvents { Time = time.GetUtcNow(), Events = Select(rows) };
             await metadata.ExecuteAsync(drop, cancellationToken);
@@ -111,6 +120,10 @@ internal sealed class HeldTargets(
         return dropped;
 
         ImmutableArray<(long, int)> Select(IEnumerable<OutboxEvent> events) =>
-            [.. events.Where(row => EventRoute.IsFor(row.Target, target) && hold.IsInherited(row)).Select(row => row.Place)];
+            [
+                .. events
+                    .Where(row => EventRoute.IsFor(row.Target, target) && hold.IsInherited(row))
+                    .Select(row => row.Place),
+            ];
     }
 }

@@ -46,7 +46,9 @@ internal sealed class StreamReadiness(LiveEvents live, IMetadataStore metadata, 
             var (_, servers) = await metadata.ListServersAsync(cancellationToken);
             if (beats is null && servers.Any(IsAnnouncer))
             {
-                beats = servers.Where(server => !IsAnnouncer(server)).ToDictionary(peer => peer.Boot, peer => peer.Beat);
+                beats = servers
+                    .Where(server => !IsAnnouncer(server))
+                    .ToDictionary(peer => peer.Boot, peer => peer.Beat);
             }
 
             if (servers.Length <= 1 || (beats is not null && servers.All(HasLearned)))

@@ -9,7 +9,9 @@ namespace BleepStore.Events.Delivery;
 internal sealed class StuckEvents(EventDelivery delivery, IMetadataStore metadata, TimeProvider time)
 {
     /// <summary>Returns the stuck events that are still in the outbox, each with its rows.</summary>
-    public async Task<List<(StuckEvent Stuck, ImmutableArray<OutboxEvent> Rows)>> ListAsync(CancellationToken cancellationToken)
+    public async Task<List<(StuckEvent Stuck, ImmutableArray<OutboxEvent> Rows)>> ListAsync(
+        CancellationToken cancellationToken
+    )
     {
         List<(StuckEvent, ImmutableArray<OutboxEvent>)> found = [];
         foreach (var stuck in delivery.GetTargets().SelectMany(target => target.Stuck))

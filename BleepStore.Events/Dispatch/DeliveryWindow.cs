@@ -171,7 +171,10 @@ internal sealed class DeliveryWindow(Action<IEnumerable<OutboxEvent>> onSkipped)
     {
         lock (_lock)
         {
-            return [.. _failed.OrderBy(message => message.Rows[0].Place).Take(limit).Select(message => message.Failure!)];
+            return
+            [
+                .. _failed.OrderBy(message => message.Rows[0].Place).Take(limit).Select(message => message.Failure!),
+            ];
         }
     }
 
@@ -213,6 +216,7 @@ internal sealed class DeliveryWindow(Action<IEnumerable<OutboxEvent>> onSkipped)
         /// <summary>The sequence number of the key's first event that was left in the outbox.</summary>
         public long? FirstSkipped { get; set; }
 
-        public bool IsClosed => FirstSkipped is not null || (Messages.TryPeek(out var first) && first.Failure is not null);
+        public bool IsClosed =>
+            FirstSkipped is not null || (Messages.TryPeek(out var first) && first.Failure is not null);
     }
 }

@@ -36,7 +36,11 @@ internal sealed class MessageSender : IDisposable
     public OutageGate Gate { get; }
 
     /// <param name="onFailed">Called after each failure that the message may have caused.</param>
-    public async Task SendAsync(ImmutableArray<OutboxEvent> rows, Action<StuckEvent> onFailed, CancellationToken cancellationToken)
+    public async Task SendAsync(
+        ImmutableArray<OutboxEvent> rows,
+        Action<StuckEvent> onFailed,
+        CancellationToken cancellationToken
+    )
     {
         var state = new SendState(rows);
         while (await AttemptAsync(state, cancellationToken) is { } failure)
@@ -108,7 +112,12 @@ internal sealed class MessageSender : IDisposable
             }
 
             state.TimeAlone = Gate.FindTimeAlone(state.History);
-            await EventTracing.PublishAsync(_target.Name, _target.Sink, _dispatch.Formatter.Format(state.Rows), cancellationToken);
+            await EventTracing.PublishAsync(
+                _target.Name,
+                _target.Sink,
+                _dispatch.Formatter.Format(state.Rows),
+                cancellationToken
+            );
             Gate.OnAccepted();
             _dispatch.Observer.Delivered(_target.Name, _dispatch.Time.GetUtcNow() - state.Rows[0].Intent.Time);
             _tracker.Acknowledge(state.Rows);
@@ -139,7 +148,11 @@ internal sealed class MessageSender : IDisposable
     {
         try
         {
-            var stored = await _dispatch.Metadata.ReadOutboxAsync(state.Rows[0].Sequence - 1, limit: 1, cancellationToken);
+            var stored = await _dispatch.Metadata.ReadOutboxAsync(
+                state.Rows[0].Sequence - 1,
+                limit: 1,
+                cancellationToken
+            );
             var places = stored.Select(row => row.Place).ToHashSet();
             _tracker.Forget(state.Rows.Where(row => !places.Contains(row.Place)));
             state.Rows = state.Rows.RemoveAll(row => !places.Contains(row.Place));
@@ -158,7 +171,11 @@ internal sealed class MessageSender : IDisposable
         var cap = TimeSpan.FromTicks(Math.Clamp(first.Ticks, MaxRetryDelay.Ticks, MaxFirstRetryDelay.Ticks));
 
         // A zero delay would never grow, and retries against an unavailable target would spin.
-        return new Backoff(TimeSpan.FromMilliseconds(Math.Max(1, first.TotalMilliseconds)), cap, Jitter: 0.25).DelayAfter(failures);
+        return new Backoff(
+            TimeSpan.FromMilliseconds(Math.Max(1, first.TotalMilliseconds)),
+            cap,
+            Jitter: 0.25
+        ).DelayAfter(failures);
     }
 
     private sealed class SendState(ImmutableArray<OutboxEvent> rows)

@@ -169,7 +169,8 @@ internal sealed class TargetDispatcher : IAsyncDisposable
 
     // In a versioned bucket, a gap between the sequencers may be an event that has already been delivered.
     private static bool IsNext(OutboxEvent previous, OutboxEvent row) =>
-        previous.Sequence == row.Sequence && (row.Order <= previous.Order + 1 || S3EventRecord.FindVersionId(row) is null);
+        previous.Sequence == row.Sequence
+        && (row.Order <= previous.Order + 1 || S3EventRecord.FindVersionId(row) is null);
 
     private async ValueTask WaitForRoomAsync(CancellationToken cancellationToken)
     {

@@ -193,7 +193,11 @@ internal sealed class WebhookSink : IEventSink
             403 when retryAfter is not null => Pause(cause),
             >= 400 and < 500 => SinkConventions.Rejected(Receiver, cause),
             >= 300 and < 400 => Pause($"{cause}, and redirects are not followed"),
-            not 503 when !response.Headers.Contains("Retry-After") => SinkConventions.Unavailable(Receiver, cause, mayBeCausedByEvent: true),
+            not 503 when !response.Headers.Contains("Retry-After") => SinkConventions.Unavailable(
+                Receiver,
+                cause,
+                mayBeCausedByEvent: true
+            ),
             _ => Pause(cause),
         };
 

@@ -15,7 +15,12 @@ namespace BleepStore.Maintenance.Background;
 /// request for a while, so that a retry of the request is not applied twice.
 /// </summary>
 /// <param name="lease">How long an upload may go without receiving a part. Zero disables expiration.</param>
-internal sealed class UploadReaper(IMetadataStore metadata, TimeSpan lease, TimeProvider time, EventIntents? events = null)
+internal sealed class UploadReaper(
+    IMetadataStore metadata,
+    TimeSpan lease,
+    TimeProvider time,
+    EventIntents? events = null
+)
 {
     private const int UploadsPerPass = 100;
 

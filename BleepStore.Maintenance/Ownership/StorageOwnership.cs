@@ -37,7 +37,11 @@ internal sealed class StorageOwnership(
     /// <summary>Decides whether the store is the original. Meaningful only for primary storage.</summary>
     public CloneGuard Clones =>
         LazyInitializer.EnsureInitialized(ref _clones, () =>
-            new CloneGuard(metadata, settings.Home, () => Mismatch, time) { SharesStorage = settings.IsRemote, HoldsGateway = () => _hold?.IsActive == true }
+            new CloneGuard(metadata, settings.Home, () => Mismatch, time)
+            {
+                SharesStorage = settings.IsRemote,
+                HoldsGateway = () => _hold?.IsActive == true,
+            }
         );
 
     /// <summary>The state of the renewals as of the last check.</summary>
@@ -273,7 +277,10 @@ internal sealed class StorageOwnership(
 
         if (await IsHeldAsync(cancellationToken))
         {
-            mismatch ??= new(MismatchKind.Unclaimed, "The metadata is a copy, and the original may still use the storage.");
+            mismatch ??= new(
+                MismatchKind.Unclaimed,
+                "The metadata is a copy, and the original may still use the storage."
+            );
         }
 
         Marker = marker;

@@ -169,7 +169,15 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
 
         if (bucket.Versioning != VersioningState.Unversioned)
         {
-            var marker = transaction.PutMarker(bucket, key.Key, OwnerId, current, VersionSalt, MarkerTime ?? Time, Event);
+            var marker = transaction.PutMarker(
+                bucket,
+                key.Key,
+                OwnerId,
+                current,
+                VersionSalt,
+                MarkerTime ?? Time,
+                Event
+            );
             return new WriteOutcome(
                 WriteStatus.Done,
                 marker.Order,

@@ -106,7 +106,12 @@ internal sealed record PromoteReplica(string Bucket, long BucketId, string Key, 
         || IsExpiration(version)
         || (!version.IsNull && Supersedes.Contains(version.VersionId, StringComparer.Ordinal));
 
-    private ObjectRecord Move(IMetadataTransaction transaction, BucketRecord bucket, ObjectRecord version, ObjectRecord latest)
+    private ObjectRecord Move(
+        IMetadataTransaction transaction,
+        BucketRecord bucket,
+        ObjectRecord version,
+        ObjectRecord latest
+    )
     {
         transaction.RemoveNoncurrent(BucketId, version);
         if (!latest.IsDeleteMarker)

@@ -75,7 +75,13 @@ public sealed record EnqueueWrite : MetadataCommand<bool>
 
             // The stored targets serve a run without a router, such as the recovery at startup.
             var intent = bucket is null ? null : Write.Event?.RoutedFor(bucket);
-            var command = QueuedWrites.Encode(Write with { PrecedesQuota = isUnlimited, Event = intent ?? Write.Event });
+            var command = QueuedWrites.Encode(
+                Write with
+                {
+                    PrecedesQuota = isUnlimited,
+                    Event = intent ?? Write.Event,
+                }
+            );
             var order = transaction.NextOrder(Time);
             transaction.PutOperation(
                 new RememberedOperation(

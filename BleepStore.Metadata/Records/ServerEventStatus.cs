@@ -31,7 +31,12 @@ public sealed record EventTargetStatus(string Name, long Delivered, long Rejecte
 /// <summary>A message on which its target has failed, and that holds up the later events of its keys.</summary>
 /// <param name="Sequence">The sequence number of its rows in the outbox.</param>
 /// <param name="Ordinals">The ordinals of its rows. A batch delete has several.</param>
-internal sealed record StuckEvent(long Sequence, ImmutableArray<int> Ordinals, DateTimeOffset FailingSince, string Reason)
+internal sealed record StuckEvent(
+    long Sequence,
+    ImmutableArray<int> Ordinals,
+    DateTimeOffset FailingSince,
+    string Reason
+)
 {
     public static StuckEvent Of(ImmutableArray<OutboxEvent> rows, DateTimeOffset failingSince, string reason) =>
         new(rows[0].Sequence, [.. rows.Select(row => row.Ordinal)], failingSince, reason);

@@ -177,6 +177,7 @@ public sealed class GroupModelTests
         var options = ConfigurationLoader.Load(file, environment, new Dictionary<string, SourcedValue>());
 
         options.Queue.Targets.Select(target => target.Name).ShouldBe(["photos", "redis", "rabbitmq", "queue"]);
+        options.Queue.OwnTargets.ShouldBe(["redis", "rabbitmq", "queue"], "A moved checkout must not hold these.");
     }
 
     [Fact]

@@ -90,7 +90,13 @@ public sealed class ConfigurationDocumentTests
         key.StartsWith("queue.redis.", StringComparison.Ordinal)
         || (
             key.StartsWith("queue.targets[].", StringComparison.Ordinal)
-            && key is not ("queue.targets[].name" or "queue.targets[].type" or "queue.targets[].accounts" or "queue.targets[].own")
+            && key
+                is not (
+                    "queue.targets[].name"
+                    or "queue.targets[].type"
+                    or "queue.targets[].accounts"
+                    or "queue.targets[].own"
+                )
         );
 
     private static string DocumentPath => Path.Combine(RepositoryPaths.Root, "docs", "reference", "configuration.md");

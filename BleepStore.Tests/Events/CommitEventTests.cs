@@ -49,7 +49,9 @@ public sealed class CommitEventTests : IAsyncLifetime
 
         await SendAsync("PUT", "/a", "text");
         foreach (var target in (string[])["?acl", "/a?acl"])
-            (await _server.SendAsync("PUT", $"/{Bucket}{target}", headers: ("x-amz-acl", "private"))).Status.ShouldBe(200);
+            (await _server.SendAsync("PUT", $"/{Bucket}{target}", headers: ("x-amz-acl", "private"))).Status.ShouldBe(
+                200
+            );
 
         (await TakeTypesAsync()).ShouldBe(["object.created"]);
     }
@@ -59,7 +61,17 @@ public sealed class CommitEventTests : IAsyncLifetime
     {
         await SendAsync("PUT", "/a", "null version");
         await EnableVersioningAsync();
-        var newer = (await _server.Client.PutObjectAsync(new() { BucketName = Bucket, Key = "a", ContentBody = "new" }, Token)).VersionId;
+        var newer = (
+            await _server.Client.PutObjectAsync(
+                new()
+                {
+                    BucketName = Bucket,
+                    Key = "a",
+                    ContentBody = "new",
+                },
+                Token
+            )
+        ).VersionId;
         await TakeTypesAsync();
 
         var marker = (await _server.Client.DeleteObjectAsync(Bucket, "a", Token)).VersionId;
@@ -114,7 +126,17 @@ public sealed class CommitEventTests : IAsyncLifetime
     {
         await EnableVersioningAsync();
         var start = TimeProvider.System.GetUtcNow().AddHours(-1).UtcTicks;
-        var removed = (await _server.Client.PutObjectAsync(new() { BucketName = Bucket, Key = "a", ContentBody = "x" }, Token)).VersionId;
+        var removed = (
+            await _server.Client.PutObjectAsync(
+                new()
+                {
+                    BucketName = Bucket,
+                    Key = "a",
+                    ContentBody = "x",
+                },
+                Token
+            )
+        ).VersionId;
         await SendAsync("DELETE", $"/a?versionId={removed}");
         await TakeTypesAsync();
         var deletion = (string)DataOf(_all.Taken[^1])["sequencer"]!;
@@ -133,11 +155,26 @@ public sealed class CommitEventTests : IAsyncLifetime
     {
         var root = new QueryClient(_server);
         var (accessKey, secret) = await root.CreateUserWithKeyAsync("ann");
-        (await root.IamAsync("PutUserPolicy", ("UserName", "ann"), ("PolicyName", "all"), ("PolicyDocument", QueryClient.Allow("s3:*")))).Ok();
+        (
+            await root.IamAsync(
+                "PutUserPolicy",
+                ("UserName", "ann"),
+                ("PolicyName", "all"),
+                ("PolicyDocument", QueryClient.Allow("s3:*"))
+            )
+        ).Ok();
         var id = (await root.IamAsync("GetUser", ("UserName", "ann")))["UserId"];
         using var ann = _server.CreateClient(accessKey, secret);
 
-        await ann.PutObjectAsync(new() { BucketName = Bucket, Key = "a", ContentBody = "x" }, Token);
+        await ann.PutObjectAsync(
+            new()
+            {
+                BucketName = Bucket,
+                Key = "a",
+                ContentBody = "x",
+            },
+            Token
+        );
         await SendAsync("PUT", "/a", "text");
 
         await TakeTypesAsync();
@@ -160,12 +197,32 @@ public sealed class CommitEventTests : IAsyncLifetime
     [Fact]
     public void A_batch_delete_is_not_joined_across_another_event()
     {
-        ImmutableArray<string> types = [EventTypes.ObjectsDeleted, EventTypes.ObjectsDeleted, EventTypes.ObjectCreated, EventTypes.ObjectsDeleted];
+        ImmutableArray<string> types =
+        [
+            EventTypes.ObjectsDeleted,
+            EventTypes.ObjectsDeleted,
+            EventTypes.ObjectCreated,
+            EventTypes.ObjectsDeleted,
+        ];
         var rows = types.Select(
-            (type, index) => new OutboxEvent(1, index, new EventIntent("e", type, "", "", "", default, ["queue"]), Bucket, "a", index, "", 0, "")
+            (type, index) =>
+                new OutboxEvent(
+                    1,
+                    index,
+                    new EventIntent("e", type, "", "", "", default, ["queue"]),
+                    Bucket,
+                    "a",
+                    index,
+                    "",
+                    0,
+                    ""
+                )
         );
 
-        TargetDispatcher.Group(rows).Select(group => string.Concat(group.Select(row => row.Ordinal))).ShouldBe(["01", "2", "3"]);
+        TargetDispatcher
+            .Group(rows)
+            .Select(group => string.Concat(group.Select(row => row.Ordinal)))
+            .ShouldBe(["01", "2", "3"]);
 
         // The event in between has been delivered.
         var rest = rows.Where(row => row.Ordinal != 2).Select(row => row with { VersionId = "v1" });

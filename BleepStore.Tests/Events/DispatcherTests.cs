@@ -159,14 +159,24 @@ public sealed class DispatcherTests : IAsyncDisposable
         await PutAsync("b", 2);
         var intent = Intent() with { Type = EventTypes.ObjectsDeleted };
         await _store.ExecuteAsync(
-            new DeleteObjects { Time = intent.Time, Bucket = "bucket", BucketId = _bucketId, Keys = [new("a"), new("b")], Event = intent },
+            new DeleteObjects
+            {
+                Time = intent.Time,
+                Bucket = "bucket",
+                BucketId = _bucketId,
+                Keys = [new("a"), new("b")],
+                Event = intent,
+            },
             Token
         );
         await using var running = Start(isPartitioned: true);
         await WaitForEmptyAsync();
 
-        _sink.Taken.Where(message => message.Type == EventTypes.ObjectsDeleted)
-            .Select(message => $"{message.Subject} {JsonDocument.Parse(message.Body).RootElement.GetProperty("data").GetProperty("keys")}")
+        _sink
+            .Taken.Where(message => message.Type == EventTypes.ObjectsDeleted)
+            .Select(message =>
+                $"{message.Subject} {JsonDocument.Parse(message.Body).RootElement.GetProperty("data").GetProperty("keys")}"
+            )
             .ShouldBe(["bucket/a [\"a\"]", "bucket/b [\"b\"]"], ignoreOrder: true);
     }
 

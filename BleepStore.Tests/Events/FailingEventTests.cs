@@ -1,16 +1,17 @@
 using System.Text.Json.Nodes;
 using BleepStore.Events;
+using BleepStore.Events.Delivery;
 using BleepStore.Events.Dispatch;
 using BleepStore.Events.Messages;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Memory;
 using BleepStore.Metadata.Records;
-using BleepStore.Events.Delivery;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Events;
 
 /// <summary>An event on which a receiver fails holds up only its key, and an outage creates no dead letters.</summary>
+[Part(Parts.Slow)]
 public sealed class FailingEventTests : IAsyncDisposable
 {
     private static readonly AccessControlList Acl = new("owner", []);
@@ -70,7 +71,14 @@ public sealed class FailingEventTests : IAsyncDisposable
         await PutAsync("good", size: 2);
         var intent = Intent(EventTypes.ObjectsDeleted);
         await _store.ExecuteAsync(
-            new DeleteObjects { Time = intent.Time, Bucket = "bucket", BucketId = _bucketId, Keys = [new("bad"), new("good")], Event = intent },
+            new DeleteObjects
+            {
+                Time = intent.Time,
+                Bucket = "bucket",
+                BucketId = _bucketId,
+                Keys = [new("bad"), new("good")],
+                Event = intent,
+            },
             Token
         );
         await PutAsync("bad", size: 3);
@@ -138,7 +146,9 @@ public sealed class FailingEventTests : IAsyncDisposable
     public async Task A_receiver_that_asks_for_a_pause_gets_no_dead_letters_although_it_accepts_other_events()
     {
         _sink.Before = message =>
-            message.Subject == "bucket/bad" ? Task.FromException(new EventSinkUnavailableException("it returned 429")) : Task.CompletedTask;
+            message.Subject == "bucket/bad"
+                ? Task.FromException(new EventSinkUnavailableException("it returned 429"))
+                : Task.CompletedTask;
         await PutAsync("bad");
         await StartAsync();
 
@@ -196,14 +206,33 @@ public sealed class FailingEventTests : IAsyncDisposable
         var intent = Intent(EventTypes.ObjectCreated);
         if (_bucketId == 0)
         {
-            var bucket = new BucketRecord { Name = "bucket", Region = "us-east-1", OwnerId = "owner", Acl = Acl };
+            var bucket = new BucketRecord
+            {
+                Name = "bucket",
+                Region = "us-east-1",
+                OwnerId = "owner",
+                Acl = Acl,
+            };
             await _store.ExecuteAsync(new CreateBucket { Time = intent.Time, Bucket = bucket }, Token);
             _bucketId = (await _store.FindBucketAsync("bucket", Token))!.BucketId;
         }
 
-        var record = new ObjectRecord { Key = key, Size = size, ETag = "etag", Acl = Acl };
+        var record = new ObjectRecord
+        {
+            Key = key,
+            Size = size,
+            ETag = "etag",
+            Acl = Acl,
+        };
         await _store.ExecuteAsync(
-            new PutObject { Time = intent.Time, Bucket = "bucket", BucketId = _bucketId, Object = record, Event = intent },
+            new PutObject
+            {
+                Time = intent.Time,
+                Bucket = "bucket",
+                BucketId = _bucketId,
+                Object = record,
+                Event = intent,
+            },
             Token
         );
     }

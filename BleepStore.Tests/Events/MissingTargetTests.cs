@@ -214,10 +214,7 @@ public sealed class MissingTargetTests : IAsyncDisposable
     private async Task RestartAsync(string? target, string? account = null)
     {
         await (_server?.DisposeAsync() ?? ValueTask.CompletedTask);
-        var settings = DeliverySettings.None with
-        {
-            Dispatch = _dispatch,
-        };
+        var settings = DeliverySettings.None with { Dispatch = _dispatch };
         if (target is not null)
             settings = settings with { Targets = [(target, () => _sink)] };
 

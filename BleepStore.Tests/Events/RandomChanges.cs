@@ -47,7 +47,10 @@ internal sealed class RandomChanges(TestDeployment[] nodes, string backups, Rand
         await PutAsync("suspended", "a");
         await PutAsync("suspended", "b");
         await SetVersioningAsync("suspended", "Suspended");
-        var rule = ReplicationSource.Rule("replica", more: "<DeleteReplication><Status>Enabled</Status></DeleteReplication>");
+        var rule = ReplicationSource.Rule(
+            "replica",
+            more: "<DeleteReplication><Status>Enabled</Status></DeleteReplication>"
+        );
         await ConfigureAsync("versioned", "?replication", ReplicationSource.Document(rule));
         foreach (var bucket in Buckets)
             await PutAsync(bucket, "b");
@@ -81,12 +84,22 @@ internal sealed class RandomChanges(TestDeployment[] nodes, string backups, Rand
             case 0:
                 // A key that a lifecycle rule changes meanwhile is reported as a conflict, so the exit code can be 1.
                 foreach (var bucket in Buckets[..3])
-                    (await Node.RunAsync("restore", backups, "--bucket", bucket, "--overwrite")).Output.ShouldContain("estored");
+                    (await Node.RunAsync("restore", backups, "--bucket", bucket, "--overwrite")).Output.ShouldContain(
+                        "estored"
+                    );
 
                 break;
             case 1:
                 // The exit code is 1 if a version from that time has been deleted.
-                var rewind = await Node.RunAsync("bucket", "rewind", "versioned", "--to", _rewindTime, "--delete-uncertain", "--yes");
+                var rewind = await Node.RunAsync(
+                    "bucket",
+                    "rewind",
+                    "versioned",
+                    "--to",
+                    _rewindTime,
+                    "--delete-uncertain",
+                    "--yes"
+                );
                 rewind.Output.ShouldContain(" checked, ");
                 break;
             case 2:
@@ -108,10 +121,22 @@ internal sealed class RandomChanges(TestDeployment[] nodes, string backups, Rand
         (await nodes[0].Server.SendAsync("PUT", $"/{bucket}{query}", document)).Status.ShouldBe(200, query);
 
     private Task SetVersioningAsync(string bucket, string state) =>
-        ConfigureAsync(bucket, "?versioning", $"<VersioningConfiguration><Status>{state}</Status></VersioningConfiguration>");
+        ConfigureAsync(
+            bucket,
+            "?versioning",
+            $"<VersioningConfiguration><Status>{state}</Status></VersioningConfiguration>"
+        );
 
     private async Task PutAsync(string bucket, string key) =>
-        await S3.PutObjectAsync(new() { BucketName = bucket, Key = key, ContentBody = $"{++_contents}" }, Token);
+        await S3.PutObjectAsync(
+            new()
+            {
+                BucketName = bucket,
+                Key = key,
+                ContentBody = $"{++_contents}",
+            },
+            Token
+        );
 
     private async Task CopyAsync(string bucket, string key)
     {
@@ -124,11 +149,24 @@ internal sealed class RandomChanges(TestDeployment[] nodes, string backups, Rand
         var id = (await S3.InitiateMultipartUploadAsync(bucket, key, Token)).UploadId;
         using var content = new MemoryStream(BitConverter.GetBytes(++_contents));
         var part = await S3.UploadPartAsync(
-            new() { BucketName = bucket, Key = key, UploadId = id, PartNumber = 1, InputStream = content },
+            new()
+            {
+                BucketName = bucket,
+                Key = key,
+                UploadId = id,
+                PartNumber = 1,
+                InputStream = content,
+            },
             Token
         );
         await S3.CompleteMultipartUploadAsync(
-            new() { BucketName = bucket, Key = key, UploadId = id, PartETags = [new(1, part.ETag)] },
+            new()
+            {
+                BucketName = bucket,
+                Key = key,
+                UploadId = id,
+                PartETags = [new(1, part.ETag)],
+            },
             Token
         );
     }
@@ -141,7 +179,12 @@ internal sealed class RandomChanges(TestDeployment[] nodes, string backups, Rand
 
     private async Task DeleteBatchAsync(string bucket)
     {
-        KeyVersion[] entries = [new() { Key = Pick(Keys) }, .. (await PickVersionsAsync(bucket)).Take(3), new() { Key = Pick(Keys) }];
+        KeyVersion[] entries =
+        [
+            new() { Key = Pick(Keys) },
+            .. (await PickVersionsAsync(bucket)).Take(3),
+            new() { Key = Pick(Keys) },
+        ];
         await S3.DeleteObjectsAsync(new() { BucketName = bucket, Objects = [.. entries] }, Token);
     }
 

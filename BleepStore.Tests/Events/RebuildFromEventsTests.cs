@@ -117,14 +117,20 @@ public sealed class RebuildFromEventsTests : IDisposable
         };
 
     // Replication and lifecycle rules keep changing the buckets for a moment.
-    private async Task ShouldAgreeAsync(TestDeployment node, Dictionary<string, IndexingConsumer> consumers, Random random)
+    private async Task ShouldAgreeAsync(
+        TestDeployment node,
+        Dictionary<string, IndexingConsumer> consumers,
+        Random random
+    )
     {
         string[] readable = [];
         try
         {
             await TestTimeout.UntilAsync(async () =>
             {
-                if ((await node.Server.Services.GetRequiredService<IMetadataStore>().CountEventsAsync(Token)).Events > 0)
+                if (
+                    (await node.Server.Services.GetRequiredService<IMetadataStore>().CountEventsAsync(Token)).Events > 0
+                )
                     return false;
 
                 List<(string Target, EventMessage Message)> batch = [];

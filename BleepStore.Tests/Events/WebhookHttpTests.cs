@@ -114,7 +114,9 @@ public sealed class WebhookHttpTests
         });
         await using var sink = CreateSink(receiver);
 
-        (await Should.ThrowAsync<EventSinkUnavailableException>(PublishAsync(sink))).MayBeCausedByEvent.ShouldBe(expected);
+        (await Should.ThrowAsync<EventSinkUnavailableException>(PublishAsync(sink))).MayBeCausedByEvent.ShouldBe(
+            expected
+        );
     }
 
     [Fact]

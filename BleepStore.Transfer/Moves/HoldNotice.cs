@@ -77,7 +77,12 @@ internal static class HoldNotice
             [Replication, Tiers]
         );
 
-    private static List<Part> ListParts(int destinations, string[] tiers, IReadOnlyList<string> eventTargets, bool holdsExpiration)
+    private static List<Part> ListParts(
+        int destinations,
+        string[] tiers,
+        IReadOnlyList<string> eventTargets,
+        bool holdsExpiration
+    )
     {
         List<Part> parts = [];
         if (destinations > 0)

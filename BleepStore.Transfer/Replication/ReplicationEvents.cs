@@ -30,10 +30,7 @@ internal sealed class ReplicationEvents(EventIntents events)
             task.Time,
             reason
         );
-        return intent with
-            {
-                Details = data.AddTo(intent.Details ?? ImmutableDictionary<string, string>.Empty),
-            };
+        return intent with { Details = data.AddTo(intent.Details ?? ImmutableDictionary<string, string>.Empty) };
     }
 
     /// <inheritdoc cref="EventIntents.OnCommitted"/>

@@ -74,7 +74,10 @@ internal static class HostedStore
             Server = options.Server with { TlsPem = inputs.TlsPem },
 
             // Tests copy data directories freely, and bring their own targets.
-            Queue = options.Queue with { OwnTargets = [.. options.Queue.Targets.Select(target => target.Name)] },
+            Queue = options.Queue with
+            {
+                OwnTargets = [.. options.Queue.Targets.Select(target => target.Name)],
+            },
         };
     }
 

@@ -171,7 +171,12 @@ internal sealed partial class WriteQueue(
             {
                 job.Begin();
                 var outcomes = await metadata.ExecuteAsync(
-                    new RunWrites { Time = time.GetUtcNow(), Ids = ids, Router = router },
+                    new RunWrites
+                    {
+                        Time = time.GetUtcNow(),
+                        Ids = ids,
+                        Router = router,
+                    },
                     cancellationToken
                 );
                 events.OnRouted(router);

@@ -200,7 +200,12 @@ internal sealed class ImportSettingsHandler(
             return S3Errors.TooManyBuckets;
         }
 
-        var command = new CreateBucket { Time = time.GetUtcNow(), Bucket = bucket, Event = events.Describe(EventTypes.BucketCreated) };
+        var command = new CreateBucket
+        {
+            Time = time.GetUtcNow(),
+            Bucket = bucket,
+            Event = events.Describe(EventTypes.BucketCreated),
+        };
         var error = sent.IsDryRun ? null : ToError(await metadata.ExecuteAsync(command, cancellationToken));
         events.OnCommitted(command.Event);
         return error;

@@ -71,7 +71,11 @@ internal static class ReplicaProtocol
         [Promote] = Define(Promote) with { Event = EventTypes.ObjectCreated, Notification = "s3:ObjectCreated:Put" },
 
         // On AWS, s3:ReplicateDelete allows only delete markers. A policy written for that meaning must not allow destroying data.
-        [Remove] = Define(Remove, ReplicateDelete, "s3:DeleteObjectVersion") with { Event = EventTypes.ObjectDeleted, Notification = "s3:ObjectRemoved" },
+        [Remove] = Define(Remove, ReplicateDelete, "s3:DeleteObjectVersion") with
+        {
+            Event = EventTypes.ObjectDeleted,
+            Notification = "s3:ObjectRemoved",
+        },
         [StartUpload] = Define(StartUpload),
         [AddPart] = Define(AddPart),
         [AbortUpload] = Define(AbortUpload),

@@ -75,7 +75,8 @@ internal sealed class EventIntents(
     public bool HasTargets(EventIntent intent, BucketRecord bucket) =>
         _routing.Route(intent, bucket) is { } routed
         && (
-            !routed.Targets.IsEmpty || routed.Rules.Any(rule => rule.Names.Any(mask => EventRule.Covers(mask, intent.Name)))
+            !routed.Targets.IsEmpty
+            || routed.Rules.Any(rule => rule.Names.Any(mask => EventRule.Covers(mask, intent.Name)))
         );
 
     /// <summary>Creates the router for the events of one command.</summary>
@@ -156,7 +157,15 @@ internal sealed class EventIntents(
         var (traceParent, traceState) = EventTracing.Capture();
         var principal = request is null ? Service : PrincipalOf(request.Caller);
         var address = request is null ? Service : request.Incoming.RemoteAddress?.ToString() ?? "";
-        return new EventIntent(EventIds.New(now), type ?? "", request?.Incoming.RequestId ?? "", principal, address, now, [])
+        return new EventIntent(
+            EventIds.New(now),
+            type ?? "",
+            request?.Incoming.RequestId ?? "",
+            principal,
+            address,
+            now,
+            []
+        )
         {
             Name = notification,
             Router = CreateRouter(),

@@ -27,7 +27,11 @@ public sealed class HeldCopyTests : IAsyncDisposable
     private string Backups => _directory.Join("backups");
 
     private string[] Delivered =>
-        [.. _sink.Taken.Where(message => message.Subject.Contains('/')).Select(message => $"{message.Type} {message.Subject}")];
+        [
+            .. _sink
+                .Taken.Where(message => message.Subject.Contains('/'))
+                .Select(message => $"{message.Type} {message.Subject}"),
+        ];
 
     public async ValueTask DisposeAsync()
     {
@@ -193,7 +197,8 @@ public sealed class HeldCopyTests : IAsyncDisposable
     private static IMetadataStore MetadataOf(TestDeployment store) =>
         store.Server.Services.GetRequiredService<IMetadataStore>();
 
-    private static string[] HeldBy(TestDeployment store) => [.. store.Server.Services.GetRequiredService<HeldTargets>().Names];
+    private static string[] HeldBy(TestDeployment store) =>
+        [.. store.Server.Services.GetRequiredService<HeldTargets>().Names];
 
     private static Task DrainAsync(TestDeployment store) =>
         TestTimeout.UntilAsync(async () => (await MetadataOf(store).CountEventsAsync(Token)).Events == 0);

@@ -41,7 +41,11 @@ public sealed partial class OutsideEffectTests : IAsyncDisposable
             ["Storage/Aws/", "Storage/Azure/", "Storage/Gcp/", "Provisioning/Store/Factories/StorageFactory.cs"],
             nameof(HeldCopyTests.A_copy_leaves_gateway_storage_to_an_original_that_it_cannot_see)
         ),
-        new("Event sinks", ["Events/"], nameof(HeldCopyTests.A_copy_holds_its_events_until_the_claim_and_then_delivers_them_in_order)),
+        new(
+            "Event sinks",
+            ["Events/"],
+            nameof(HeldCopyTests.A_copy_holds_its_events_until_the_claim_and_then_delivers_them_in_order)
+        ),
         new(
             "Key services",
             ["S3/KeyServices/"],

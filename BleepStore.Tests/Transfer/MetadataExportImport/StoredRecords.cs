@@ -144,7 +144,12 @@ internal static class StoredRecords
         new("restored", OnSameStorage, "A restore sets its own.", "CloneGuard name"),
         new("expiration_hold", OnSameStorage, "A restore sets its own.", "ExpirationHold Property"),
         new("event_hold", StoreMoves.Conversion, "A restored or imported store sets its own.", "EventHold Property"),
-        new("gateway_hold", StoreMoves.Conversion, "Exports and backups carry no token to hold.", "GatewayHold Property"),
+        new(
+            "gateway_hold",
+            StoreMoves.Conversion,
+            "Exports and backups carry no token to hold.",
+            "GatewayHold Property"
+        ),
         new("partial-restore", All, ""),
         new("restored_rows", StoreMoves.None, "It exists only during a restore.", "RestoreCommands PositionProperty"),
         new("origin", StoreMoves.None, "Each copy records its own.", "CopyOrigin Property"),
