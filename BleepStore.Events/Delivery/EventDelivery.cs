@@ -276,7 +276,7 @@ internal sealed class EventDelivery : BackgroundService
             )
             {
                 Retries = _settings.TargetRetries.GetValueOrDefault(target.Name),
-                Released = _held.WhenReleased(target.Name),
+                Released = _held.WhenReleasedAsync(target.Name),
                 IsPartitioned = _settings.PartitionedTargets.Contains(target.Name),
             }),
         ];

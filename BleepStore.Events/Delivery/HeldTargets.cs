@@ -35,7 +35,7 @@ internal sealed class HeldTargets(
         + $"If it is a clone with its own consumers, run 'bleepstore events release {target}'.";
 
     /// <summary>Returns a task that completes once a refresh has shown that the target is not held.</summary>
-    public Task WhenReleased(string target) => _releases.GetValueOrDefault(target)?.Task ?? Task.CompletedTask;
+    public Task WhenReleasedAsync(string target) => _releases.GetValueOrDefault(target)?.Task ?? Task.CompletedTask;
 
     /// <summary>Reads the hold again. A hold begins only before the server starts, so this reads nothing once all targets are free.</summary>
     public async Task RefreshAsync(CancellationToken cancellationToken)

@@ -35,6 +35,7 @@ internal sealed class MessageSender : IDisposable
 
     public OutageGate Gate { get; }
 
+    /// <summary>Completes when nothing of the message remains to be sent.</summary>
     /// <param name="onFailed">Called after each failure that the message may have caused.</param>
     public async Task SendAsync(
         ImmutableArray<OutboxEvent> rows,

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using BleepStore.Events.Messages;
-using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 
 namespace BleepStore.Events.Dispatch;

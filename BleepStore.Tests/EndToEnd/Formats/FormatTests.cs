@@ -156,9 +156,18 @@ public sealed class FormatTests
     {
         using var fixture = new FormatFixture(name);
         await using var upstream = await StartUpstreamAsync(fixture);
-        await fixture.VerifyUpgradeAsync(
-            new(GetGatewaySettings(fixture, upstream)) { ["BLEEPSTORE__STORAGE__AWS__NAMING"] = "key" }
-        );
+        var settings = GetGatewaySettings(fixture, upstream);
+        settings["BLEEPSTORE__STORAGE__AWS__NAMING"] = "key";
+
+        // The fixture is extracted to another path, so it counts as a copy, which must claim its gateway storage.
+        await using (var copy = await FormatFixture.StartAsync(settings))
+        {
+            await fixture.VerifyResponsesAsync(copy.Endpoint);
+            await FormatFixture.RunAsync(settings, "storage", "claim", "--url", copy.AdminEndpoint!.ToString());
+            await copy.StopAsync(Token);
+        }
+
+        await fixture.VerifyUpgradeAsync(settings);
     }
 
     [Theory]
