@@ -56,7 +56,8 @@ internal sealed class MissingEventTargets : IFindingSource
         var limit = _settings.Dispatch.MaxPending;
         var message = string.Create(
             CultureInfo.InvariantCulture,
-            $"Bucket {bucket} sends events to the target {LogText.Quote(target)}, which is not in queue.targets. They are kept as dead letters, and queue.on_full applies after {limit:N0}."
+            $"Bucket {bucket} sends events to the target {LogText.Quote(target)}, which is not in queue.targets. "
+                + $"They are kept as dead letters, and queue.on_full applies after {limit:N0}."
         );
         if (_counts.CountDiscarded(target) is > 0 and var discarded)
         {

@@ -306,8 +306,15 @@ internal sealed class StorageOwnership(
             settings.Accepts(marker.Token, TokensOf(ledger, marker)) ? null : marker.Token;
     }
 
-    private async ValueTask<bool> IsHeldAsync(CancellationToken cancellationToken) =>
-        _hold is not null && (await _hold.ReadAsync(cancellationToken) || Clones.IsUnrecordedCopy);
+    private async ValueTask<bool> IsHeldAsync(CancellationToken cancellationToken)
+    {
+        if (_hold is null)
+        {
+            return false;
+        }
+
+        return await _hold.ReadAsync(cancellationToken) || Clones.IsUnrecordedCopy;
+    }
 
     // Any proof that the metadata is outdated takes precedence over a mere change of owner.
     private OwnershipMismatch? Combine(OwnershipMismatch? own, IEnumerable<KeyValuePair<string, LedgerSlot>> otherNodes)

@@ -12,7 +12,9 @@ using BleepStore.Transfer.Replication;
 
 namespace BleepStore.Provisioning.Store;
 
-/// <summary>The startup step that gives the <see cref="CloneGuard"/> its evidence, and withdraws a copy's rights to tiers, gateway storage and events.</summary>
+/// <summary>
+/// The startup step that gives the <see cref="CloneGuard"/> its evidence, and withdraws a copy's rights to tiers, gateway storage and events.
+/// </summary>
 /// <param name="holdsCluster">True for a database cluster, which may have been converted from a Raft cluster.</param>
 /// <param name="place">Null unless the server is a node of a Raft cluster.</param>
 internal sealed class CloneDetection(

@@ -439,8 +439,13 @@ internal sealed class BucketRestore(
         record = record with { Encryption = encryption?.Record ?? record.Encryption };
         foreach (var step in steps)
         {
-            var intent = step.Mode == RestoreMode.Repair ? null : await _eventGate.AdmitAsync(bucket, record, cancellationToken);
-            var writer = new VersionWriter(metadata, blobs, context.Catalog, format, bucket, time) { NewKey = encryption?.Key, Event = intent };
+            var intent =
+                step.Mode == RestoreMode.Repair ? null : await _eventGate.AdmitAsync(bucket, record, cancellationToken);
+            var writer = new VersionWriter(metadata, blobs, context.Catalog, format, bucket, time)
+            {
+                NewKey = encryption?.Key,
+                Event = intent,
+            };
             var outcome = await writer.WriteAsync(version with { Record = record }, step, cancellationToken);
             events.OnCommitted(intent);
             if (outcome.Status == WriteStatus.ObjectChanged)

@@ -278,7 +278,12 @@ internal sealed class RestoreDestination(
     // The checks have passed for this record, and not for a bucket that a client has created since.
     private async Task<BucketRecord> CreateAsync(BucketRecord bucket, CancellationToken cancellationToken)
     {
-        var create = new CreateBucket { Time = time.GetUtcNow(), Bucket = bucket, Event = events.Describe(EventTypes.BucketCreated) };
+        var create = new CreateBucket
+        {
+            Time = time.GetUtcNow(),
+            Bucket = bucket,
+            Event = events.Describe(EventTypes.BucketCreated),
+        };
         var outcome = await metadata.ExecuteAsync(create, cancellationToken);
         events.OnCommitted(create.Event);
         var created = outcome.IsDone ? await metadata.FindBucketAsync(bucket.Name, cancellationToken) : null;
