@@ -1,6 +1,8 @@
 using System.Text.Json.Serialization;
+using BleepStore.Configuration;
 using BleepStore.Metadata;
 using BleepStore.Provisioning.RootKeys;
+using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.KeyServices;
 using BleepStore.S3.Rules.Encryption;
@@ -14,6 +16,8 @@ internal sealed class RootKeyRoutes(
     RootKey rootKey,
     RootKeyRotation rotation,
     StoreKeys storeKeys,
+    BleepStoreOptions options,
+    HostEnvironmentValues environment,
     ServiceRotation? serviceRotation = null,
     KeyServiceMonitor? monitor = null
 ) : IAdminRoutes
@@ -83,7 +87,7 @@ internal sealed class RootKeyRoutes(
         var keys = ProtectedKeys.Of(rows);
         return new RootKeyView(
             rootKey.Id,
-            keys.Root?.Service ?? rotation.Path ?? "environment or memory",
+            keys.Root?.Service ?? rotation.Path ?? DescribeSource(),
             [.. rootKey.PreviousIds.Where(id => id != keys.NextRoot?.Id)],
             rewrapped,
             keys.IsRotating,
@@ -92,6 +96,11 @@ internal sealed class RootKeyRoutes(
             [.. monitor?.ListProblems() ?? []]
         );
     }
+
+    private string DescribeSource() =>
+        string.IsNullOrEmpty(RootKeyFile.FromEnvironment(options, environment.Variables))
+            ? "memory"
+            : RootKeyFile.DescribeSource(options, environment.Variables);
 
     internal sealed record RootKeyView(
         string Id,

@@ -6,6 +6,7 @@ using BleepStore.Configuration.Sections;
 using BleepStore.Metadata;
 using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Authentication.Signatures;
+using BleepStore.Storage.FileSystem;
 using BleepStore.Transfer.Backups;
 
 namespace BleepStore.Provisioning.RootKeys;
@@ -28,7 +29,7 @@ internal static class RootKeyFile
         !string.IsNullOrEmpty(environment.Variables.GetValueOrDefault(EncryptionOptions.RootKeyVariable))
         || (!metadata.IsDurable && options.Encryption.RootKeyFile is null)
             ? null
-            : options.RootKeyPath;
+            : Follow(options.RootKeyPath);
 
     /// <summary>
     /// Loads the configured root key. If <c>cluster.previous_secret</c> is set, also derives the previous root key from it.
@@ -78,6 +79,7 @@ internal static class RootKeyFile
             return RootKey.Parse(fromEnvironment, $"the environment variable {EncryptionOptions.RootKeyVariable}");
         }
 
+        path = Follow(path);
         if (Read(path) is { } existing)
         {
             if (Read(path + RootKeySuffixes.Previous) is { } previous)
@@ -125,7 +127,7 @@ internal static class RootKeyFile
     {
         try
         {
-            var retired = Path.GetFullPath(RetiredPathOf(options.RootKeyPath, id));
+            var retired = Path.GetFullPath(RetiredPathOf(Follow(options.RootKeyPath), id));
             if (Read(retired)?.Id == id)
             {
                 return retired;
@@ -158,6 +160,25 @@ internal static class RootKeyFile
     public static RootKey OpenNext(string path) =>
         Read(path + RootKeySuffixes.Next) ?? Create(path + RootKeySuffixes.Next);
 
+    /// <summary>Proves that <see cref="Promote"/> can replace the key file, by replacing it with the same key. A mounted file fails.</summary>
+    /// <exception cref="RootKeyException">The file cannot be replaced.</exception>
+    public static void RequireReplaceable(string path)
+    {
+        try
+        {
+            var current = Read(path) ?? throw new FileNotFoundException("The file does not exist.");
+            DurableFile.Write(path, current.ToHex() + "\n", isPrivate: true, overwrite: true);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new RootKeyException(
+                $"The root key was not rotated, because {path} cannot be replaced. The server needs write access to its directory. "
+                    + $"In a container, mount that directory instead of the file. {e.Message}",
+                e
+            );
+        }
+    }
+
     /// <summary>
     /// Saves the old key as the <c>.previous</c> file, and then renames the <c>.next</c> file to the main key file.
     /// </summary>
@@ -181,7 +202,11 @@ internal static class RootKeyFile
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new RootKeyException($"The root key file {path} cannot be replaced: {e.Message}", e);
+            throw new RootKeyException(
+                $"The root key file {path} cannot be replaced: {e.Message} The store needs the key in {path}{RootKeySuffixes.Next}. "
+                    + "Save both files. Then copy the new key into the key file, delete the other file, and restart the server.",
+                e
+            );
         }
     }
 
@@ -199,6 +224,19 @@ internal static class RootKeyFile
         {
             RemoveNext(path);
         }
+    }
+
+    /// <summary>Resolves a link, so that a rotation keeps the key where the operator has placed it. Release 0.9.0 rotated next to the link.</summary>
+    public static string Follow(string path)
+    {
+        var file = new FileInfo(path);
+        if (file.LinkTarget is null || IsRotating(path) || HasPrevious(path))
+        {
+            return path;
+        }
+
+        var target = CanonicalPath.Of(path);
+        return File.Exists(target) ? target : path;
     }
 
     private static bool IsRetired(string path, RootKey key) => File.Exists(RetiredPathOf(path, key.Id));

@@ -74,6 +74,7 @@ internal sealed class RootKeyRotation(
         try
         {
             await _guard.EnsureExclusiveAsync(force, cancellationToken);
+            RootKeyFile.RequireReplaceable(Path);
 
             // This rotation overwrites the .previous key file that the last rotation left. First re-encrypt any secret that still uses the
             // key in that file.
