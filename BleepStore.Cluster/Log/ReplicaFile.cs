@@ -23,7 +23,7 @@ internal sealed class ReplicaFile : IRowReader
         + RowQueries.Schema;
     private const string Settings =
         "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0; "
-        + "PRAGMA cache_size = -16384; PRAGMA journal_size_limit = 67108864;";
+        + "PRAGMA cache_size = -16384; PRAGMA journal_size_limit = 67108864; PRAGMA secure_delete = ON;";
 
     // Sync in small increments to avoid stalling other disk I/O.
     private const int BytesPerSync = 4 << 20;

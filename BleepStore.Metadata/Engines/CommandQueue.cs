@@ -132,6 +132,20 @@ internal sealed class CommandQueue(int limit, long bytesLimit)
         }
     }
 
+    /// <summary>Blocks until <see cref="Take"/> would not. Returns false if the timeout passes first.</summary>
+    public bool WaitForAny(TimeSpan timeout)
+    {
+        lock (_gate)
+        {
+            if (Waiting == 0 && _closed is null)
+            {
+                Monitor.Wait(_gate, timeout);
+            }
+
+            return Waiting > 0 || _closed is not null;
+        }
+    }
+
     /// <summary>Blocks until more commands have arrived, a batch is full, the queue is closed or the timeout has passed.</summary>
     /// <param name="count">The number of new commands to wait for, in addition to those that are already queued.</param>
     public void WaitForMore(int count, int maxCount, long maxBytes, TimeSpan timeout)

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.InteropServices;
 using BleepStore.Metadata.Engines;
 using BleepStore.Metadata.Files;
@@ -27,6 +28,8 @@ internal sealed class SqliteCommitter
     private readonly Action<string> _crashPoint;
     private readonly Action<string> _fatal;
     private readonly TimeSpan _batchTime;
+    private readonly TimeSpan _eraseDelay;
+    private readonly Stopwatch _sinceDeletion = new();
     private readonly TimeProvider _time;
     private readonly JobState? _job;
     private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -45,6 +48,7 @@ internal sealed class SqliteCommitter
     )
     {
         _batchTime = options.BatchTime;
+        _eraseDelay = options.EraseDelay;
         _time = options.Time;
         _job = options.Jobs?.Track("metadata_commit");
         _writer = writer;
@@ -96,7 +100,7 @@ internal sealed class SqliteCommitter
     {
         try
         {
-            while (_failure is null && _queue.Take(_batch, BatchCount, BatchBytes))
+            while (TakeBatch())
             {
                 if (_reserve.IsMissing)
                 {
@@ -126,6 +130,28 @@ internal sealed class SqliteCommitter
 
         _job?.Dispose();
         _completion.TrySetResult();
+    }
+
+    /// <summary>Waits for commands, and erases deleted content when that is due. Returns false if no more commands can run.</summary>
+    private bool TakeBatch()
+    {
+        // A full disk needs the space that the WAL holds.
+        while (_failure is null && _writer.Transaction.HasDeletedContent && !_reserve.IsMissing)
+        {
+            _sinceDeletion.Start();
+            var remaining = _eraseDelay - _sinceDeletion.Elapsed;
+            if (remaining <= TimeSpan.Zero)
+            {
+                BetweenBatches(_writer.EraseDeletedContent);
+                _sinceDeletion.Reset();
+            }
+            else if (_queue.WaitForAny(remaining))
+            {
+                break;
+            }
+        }
+
+        return _failure is null && _queue.Take(_batch, BatchCount, BatchBytes);
     }
 
     private void RunBatch()

@@ -41,6 +41,9 @@ public sealed record SqliteMetadataOptions
     /// <summary>The maximum time spent applying commands before a batch is committed. This limits the latency that batching adds.</summary>
     public TimeSpan BatchTime { get; init; } = TimeSpan.FromMilliseconds(20);
 
+    /// <summary>How long the files keep a deleted inline body. One checkpoint erases all that were deleted in this time.</summary>
+    internal TimeSpan EraseDelay { get; init; } = TimeSpan.FromSeconds(30);
+
     /// <summary>The clock for <see cref="BatchTime"/>, replaceable in tests.</summary>
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 

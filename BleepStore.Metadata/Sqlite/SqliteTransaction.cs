@@ -44,6 +44,9 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
     /// <summary>The sequence number of the last committed command.</summary>
     public long CommittedSequence => _committed.Sequence;
 
+    /// <summary>True if the WAL or the main file may still hold an inline body that was deleted.</summary>
+    public bool HasDeletedContent { get; set; }
+
     /// <inheritdoc/>
     public long Sequence => _meta.Sequence + 1;
 
@@ -394,7 +397,11 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
         Write(_rows.PutInline.BindId(blobId).Bind(body.Span));
 
     /// <inheritdoc/>
-    public void DeleteInlineBody(UInt128 blobId) => Write(_rows.DeleteInline.BindId(blobId));
+    public void DeleteInlineBody(UInt128 blobId)
+    {
+        Write(_rows.DeleteInline.BindId(blobId));
+        HasDeletedContent = true;
+    }
 
     /// <inheritdoc/>
     public void AddGarbage(GarbageKind kind, Segment? segment = null, string? uploadId = null, long bucketId = 0)

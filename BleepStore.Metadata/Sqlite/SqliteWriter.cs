@@ -38,6 +38,7 @@ internal sealed class SqliteWriter : IDisposable
     public SqliteWriter(string path, SqliteMetadataOptions options, RowCaches caches, HotObjects objects)
     {
         var isMarked = SqliteWal.IsNeededBy(path);
+        var hasWal = SqliteDatabase.HasWal(path);
         _database = SqliteDatabase.Open(path, ReaderWait);
         _wal = new SqliteWal(_database, isMarked);
         try
@@ -54,6 +55,7 @@ internal sealed class SqliteWriter : IDisposable
                     PRAGMA wal_autocheckpoint=0;
                     PRAGMA journal_size_limit={options.JournalSoftLimitBytes};
                     PRAGMA cache_size=-8192;
+                    PRAGMA secure_delete=ON;
                     PRAGMA temp_store=MEMORY;
                     """
                 )
@@ -66,7 +68,7 @@ internal sealed class SqliteWriter : IDisposable
             }
 
             MarkDatabase(isMarked);
-            Transaction = new SqliteTransaction(_database, caches, objects);
+            Transaction = new SqliteTransaction(_database, caches, objects) { HasDeletedContent = hasWal };
         }
         catch
         {
@@ -117,6 +119,30 @@ internal sealed class SqliteWriter : IDisposable
                 // Free pages are normally reused, but a mostly empty database should gradually shrink.
                 Vacuum();
             }
+        }
+    }
+
+    /// <summary>
+    /// Copies the zeroed pages of deleted content to the main file, and cuts their earlier versions off the WAL. A reader can prevent that,
+    /// and <see cref="SqliteTransaction.HasDeletedContent"/> then stays set.
+    /// </summary>
+    public void EraseDeletedContent()
+    {
+        if (Volatile.Read(ref _snapshots) > 0)
+        {
+            return;
+        }
+
+        // The limit cuts the WAL after the next commit. A truncating checkpoint would empty it while the main file is marked as needing it.
+        var limit = _database.QueryInt64("PRAGMA journal_size_limit");
+        _database.Execute("PRAGMA journal_size_limit=0");
+        try
+        {
+            Transaction.HasDeletedContent = !Checkpoint(raw.SQLITE_CHECKPOINT_RESTART);
+        }
+        finally
+        {
+            _database.Execute(string.Create(CultureInfo.InvariantCulture, $"PRAGMA journal_size_limit={limit}"));
         }
     }
 
@@ -182,7 +208,8 @@ internal sealed class SqliteWriter : IDisposable
         }
     }
 
-    private void Checkpoint(int mode)
+    /// <summary>Returns false if a reader has made the checkpoint give up.</summary>
+    private bool Checkpoint(int mode)
     {
         _wal.Mark(isNeeded: true);
         var code = raw.sqlite3_wal_checkpoint_v2(
@@ -203,5 +230,6 @@ internal sealed class SqliteWriter : IDisposable
         }
 
         _wal.Mark(isNeeded: false);
+        return code == raw.SQLITE_OK;
     }
 }

@@ -6,7 +6,7 @@ internal static class BlobDatabaseSql
     // Large pages suit 64 KiB frames. A weaker sync setting is enough for purging, because the purge is repeated after the restart if a
     // crash undoes it.
     public const string Settings = "PRAGMA page_size = 32768; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;";
-    public const string PurgeSettings = "PRAGMA synchronous = NORMAL;";
+    public const string PurgeSettings = "PRAGMA synchronous = NORMAL; PRAGMA secure_delete = ON;";
 
     // No commit lowers these numbers. The file never shrinks, and the owner file gets a new content number soon after each write.
     public static readonly string[] Counters =

@@ -14,7 +14,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
     /// <summary>The <see cref="StoredBlob.Backend"/> value for this provider.</summary>
     public const string BackendName = "sqlite";
 
-    private const int FramesPerPurge = 256;
+    private const int FramesPerPurge = 64;
     private const int NamesPerPage = 1000;
 
     // Allows 2^26 frames of 64 KiB, or 4 TiB, per object.
@@ -371,6 +371,27 @@ internal sealed class SqliteBlobProvider : IBlobProvider
     }
 
     private void PurgeSome(long number)
+    {
+        try
+        {
+            DeleteFrames(number);
+        }
+        catch (SqliteException e) when (e.IsFull)
+        {
+            // Zeroing the frames needs space in the WAL, and deletes must work on a full disk.
+            _purger.Execute("PRAGMA secure_delete = FAST");
+            try
+            {
+                DeleteFrames(number);
+            }
+            finally
+            {
+                _purger.Execute(BlobDatabaseSql.PurgeSettings);
+            }
+        }
+    }
+
+    private void DeleteFrames(long number)
     {
         var first = number << FrameBits;
         var isDone = false;

@@ -183,7 +183,9 @@ internal sealed class PackCopy : IDisposable
             if (current.Find(entries[i].OriginalOffset) is (_, { IsDead: true }))
             {
                 _file.Write(PackEntryHeader.DeadState, entries[i].Offset + PackEntryHeader.StateOffset);
-                _table.MarkDead(i, _directory.Free(_file, entries[i].Offset, entries[i].Length));
+                bool isFreed = _directory.Free(_file, entries[i].Offset, entries[i].Length);
+                PackDirectory.Erase(_file, entries[i].Offset, entries[i].Length, isFreed);
+                _table.MarkDead(i, isFreed);
                 hasMarked = true;
             }
         }

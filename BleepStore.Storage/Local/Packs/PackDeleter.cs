@@ -4,7 +4,7 @@ namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>
 /// Deletes a batch of blobs from one pack (a file that holds many small blobs). It marks each entry as deleted, frees the entry's disk
-/// pages by punching a hole in the file, and syncs once. This works on a full disk because it only overwrites existing data.
+/// pages by punching a hole in the file, syncs once, and zeroes the rest of the data. This works on a full disk because it only overwrites existing data.
 /// </summary>
 internal sealed class PackDeleter(Pack pack, PackDirectory directory)
 {
@@ -68,7 +68,15 @@ internal sealed class PackDeleter(Pack pack, PackDirectory directory)
         directory.CrashPoints.Hit(BlobCrashPoints.PackMarked);
         writable.Sync();
         directory.CrashPoints.Hit(BlobCrashPoints.PackDeleted);
-        marked.ForEach(entry => table.MarkDead(entry.Index, entry.IsFreed));
+
+        // Erase after the sync, so that a power loss cannot leave a live entry without its data.
+        foreach (var (index, isFreed) in marked)
+        {
+            table.MarkDead(index, isFreed);
+            var entry = table.EntryAt(index);
+            PackDirectory.Erase(writable, entry.Offset, entry.Length, isFreed);
+        }
+
         if (hasRepaired && !pack.IsActive)
         {
             // A corrupt entry header was just overwritten. Rebuild the index, because the pack may no longer contain any corruption.

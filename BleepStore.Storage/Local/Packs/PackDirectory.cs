@@ -13,6 +13,8 @@ internal sealed class PackDirectory : IDisposable
     private const string PackExtension = ".pack";
     private const string TableExtension = ".idx";
 
+    private static readonly byte[] Zeros = new byte[64 << 10];
+
     private readonly StorageRoot _root;
     private readonly int _maximumOpen;
     private readonly ConcurrentDictionary<ulong, Pack> _packs = new();
@@ -125,6 +127,28 @@ internal sealed class PackDirectory : IDisposable
         }
     }
 
+    /// <summary>Overwrites the data of a deleted entry that <see cref="Free"/> has left in the file.</summary>
+    public static void Erase(IStorageFile file, long offset, long length, bool isFreed)
+    {
+        long start = offset + PackLayout.HeaderSize;
+        long end = start + BlobLayout.StoredLength(length);
+        var (hole, holeLength) = PackLayout.Freeable(offset, length);
+        try
+        {
+            if (isFreed && holeLength > 0)
+            {
+                WriteZeros(file, start, hole);
+                start = hole + holeLength;
+            }
+
+            WriteZeros(file, start, end);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // A copy-on-write file system cannot overwrite while it is full, and deletes must work then.
+        }
+    }
+
     /// <summary>Syncs the pack directory. Requires a writable root.</summary>
     public void SyncDirectory() => _handle!.Sync();
 
@@ -136,6 +160,14 @@ internal sealed class PackDirectory : IDisposable
         }
 
         _handle?.Dispose();
+    }
+
+    private static void WriteZeros(IStorageFile file, long start, long end)
+    {
+        for (long at = start; at < end; at += Zeros.Length)
+        {
+            file.Write(Zeros.AsSpan(0, (int)Math.Min(Zeros.Length, end - at)), at);
+        }
     }
 
     private static string Name(ulong number) => number.ToString("x16", CultureInfo.InvariantCulture);

@@ -32,7 +32,7 @@ namespace BleepStore.Storage.Local.Packs;
 /// </code>
 /// The pack id is part of every entry header's checksum and is never shown to clients, so uploaded data cannot be mistaken for an entry. An
 /// entry is corrupt if its state field holds anything other than zero or "BleepDel". When an entry is deleted, the whole 4 KiB pages after
-/// its header may be released by punching a hole in the file.
+/// its header may be released by punching a hole in the file, and the rest of its blob is zeroed.
 /// </remarks>
 internal static class PackLayout
 {

@@ -115,7 +115,7 @@ internal sealed class PackTable(bool isCorrupt = false, int capacity = 0)
         }
     }
 
-    private PackEntry EntryAt(int index)
+    public PackEntry EntryAt(int index)
     {
         lock (_lock)
         {
