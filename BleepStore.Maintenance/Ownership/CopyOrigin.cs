@@ -33,6 +33,9 @@ internal sealed record CopyOrigin(CopyCause Cause, string[] Snapshots)
     /// <summary>The commit sequence number at the first start of the copy.</summary>
     public long Sequence { get; init; }
 
+    /// <summary>The random numbers of the original's latest server runs, after a conversion, which does not carry them.</summary>
+    public ulong[]? BootBases { get; init; }
+
     /// <summary>The home in which an operator declared that the copy replaces the original. A further copy has another home.</summary>
     public string? ClaimedBy { get; init; }
 

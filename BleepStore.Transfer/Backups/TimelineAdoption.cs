@@ -180,6 +180,7 @@ internal sealed class TimelineAdoption(BackupRepository repository, IMetadataSto
             return false;
         }
 
-        return source.BootBase == await Timelines.ReadBootBaseAsync(metadata, snapshot.HighestBoot, cancellationToken);
+        return origin.BootBases?.Contains(source.BootBase) == true
+            || source.BootBase == await Timelines.ReadBootBaseAsync(metadata, snapshot.HighestBoot, cancellationToken);
     }
 }

@@ -9,6 +9,7 @@ using BleepStore.Provisioning.RootKeys;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Provisioning.Store.Restore;
 using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Rules.Clones;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.Transfer.MetadataExportImport;
 
@@ -190,6 +191,22 @@ internal sealed class ClusterConversion : IAsyncDisposable
 
         // Clear the saved peer list. Otherwise, the node would try to join those peers instead of creating a new cluster.
         PeerRegistry.Save(cluster, []);
+    }
+
+    /// <summary>Lets the cluster continue the standalone store's backups, unless that store is a copy.</summary>
+    public async Task RecordMoveAsync(OpenedStore store, DateTimeOffset now, CancellationToken cancellationToken)
+    {
+        if (store.Ownership is not { Mismatch: null, Settings.Predecessor: { } predecessor })
+        {
+            return;
+        }
+
+        var recorded = await CloneGuard.FindRecordedHomeAsync(_store, cancellationToken);
+        var home = await StoreHome.FindAsync(_store, StoreHome.AsRecorded(predecessor, recorded), recorded, cancellationToken);
+        if (await ConversionOrigin.FindAsync(_store, home, _database, cancellationToken) is { } origin)
+        {
+            await ConversionOrigin.ClaimAsync(origin, store.Metadata, store.Ownership.Clones.Home, now, cancellationToken);
+        }
     }
 
     /// <summary>Renames the old database, which completes the conversion.</summary>

@@ -32,6 +32,7 @@ internal static class StandaloneConversion
     )
     {
         DatabaseIdentity predecessor;
+        CopyOrigin? origin;
         try
         {
             RequireStoppedLastNode(cluster);
@@ -45,6 +46,7 @@ internal static class StandaloneConversion
             // A tier's first check replaces its ownership token, which must not happen during the copy.
             await Task.WhenAll(store.Tiers.All.Select(tier => tier.CheckAsync(cancellationToken)));
             predecessor = store.Ownership.Settings.Database;
+            origin = await ConversionOrigin.FindAsync(store.Metadata, store.Ownership.Clones.Home, databasePath: null, cancellationToken);
             await WriteDatabaseAsync(store, options.AsStandalone(), cluster, environment, cancellationToken);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or RootKeyException)
@@ -52,7 +54,13 @@ internal static class StandaloneConversion
             throw new CommandException(ExitCodes.StoreUnavailable, $"Cannot convert the cluster. {e.Message}", e);
         }
 
-        await StoreOpener.ClaimAsync(options.AsStandalone(), acceptEmptyStorage: false, environment, cancellationToken);
+        var (ownership, _) = await StoreOpener.ClaimAsync(options.AsStandalone(), acceptEmptyStorage: false, environment, cancellationToken);
+        if (origin is not null)
+        {
+            await using var metadata = await MetadataStoreFactory.OpenAsync(options.AsStandalone().Metadata, environment, isReadOnly: false, cancellationToken);
+            await ConversionOrigin.ClaimAsync(origin, metadata, ownership.Clones.Home, environment.Time.GetUtcNow(), cancellationToken);
+        }
+
         await HandOverTiersAsync(options.AsStandalone(), predecessor, environment, cancellationToken);
         await OfflineSnapshot.TakeAsync(options.AsStandalone(), environment, Console.Error, cancellationToken);
     }

@@ -153,7 +153,7 @@ internal sealed class StoreStartup(
         var store = await BootAsync(metadata, storage, ownership, rootKey, singleServer, cancellationToken);
         await RequireFirstServerAsync(store, cancellationToken);
         await ProtectMetadataAsync(store, cancellationToken);
-        await FinishClusterConversionAsync();
+        await FinishClusterConversionAsync(store, cancellationToken);
         await FinishKeyRotationAsync(store, cancellationToken);
         await DetectCopyAsync(store, cancellationToken);
         store = await SeedAsync(store, cancellationToken);
@@ -390,10 +390,11 @@ internal sealed class StoreStartup(
         }
     }
 
-    private async Task FinishClusterConversionAsync()
+    private async Task FinishClusterConversionAsync(OpenedStore store, CancellationToken cancellationToken)
     {
         if (conversion is not null)
         {
+            await conversion.RecordMoveAsync(store, environment.Time.GetUtcNow(), cancellationToken);
             await conversion.FinishAsync();
         }
     }

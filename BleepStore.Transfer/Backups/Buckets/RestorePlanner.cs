@@ -86,7 +86,7 @@ internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reade
             }
         }
 
-        if (!wasCurrent || HasSameContent(latest, version))
+        if (!wasCurrent || HasSameContent(latest, version) || (!overwrite && IsReencrypted(latest, version)))
         {
             return (steps, !wasCurrent && existing is not null && !HasSameContent(existing, version));
         }
@@ -127,6 +127,13 @@ internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reade
 
     private static bool HasSameContent(ObjectRecord x, ObjectRecord y) =>
         (x.IsDeleteMarker, x.ETag, x.Size) == (y.IsDeleteMarker, y.ETag, y.Size);
+
+    // The ETag of an SSE-KMS object depends on its key, so a copy to another key changes it.
+    private static bool IsReencrypted(ObjectRecord x, ObjectRecord y) =>
+        (x.Encryption?.Mode, y.Encryption?.Mode) is (EncryptionMode.SseKms, EncryptionMode.SseKms)
+        && x.Encryption?.KeyId != y.Encryption?.KeyId
+        && x.Checksum is not null
+        && (x.Size, x.Checksum) == (y.Size, y.Checksum);
 
     // If a client deletes the version while this method reads it, the method returns true. That is harmless: the repair command finds that
     // the version no longer exists and does nothing.
