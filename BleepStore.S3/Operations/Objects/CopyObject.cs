@@ -241,6 +241,7 @@ internal sealed class CopyObject(
             keys,
             cancellationToken
         );
+        var record = draft with { ETag = copied.ETag, Checksum = copied.Checksum, Segments = copied.Content.Segments };
         var (outcome, _) = await writes.CommitAsync(
             new Commands.PutObject
             {
@@ -248,12 +249,7 @@ internal sealed class CopyObject(
                 Time = time.GetUtcNow(),
                 Bucket = request.Bucket.Name,
                 BucketId = request.Bucket.BucketId,
-                Object = draft with
-                {
-                    ETag = copied.ETag,
-                    Checksum = copied.Checksum,
-                    Segments = copied.Content.Segments,
-                },
+                Object = await encryptions.SealAsync(record, keys.Target, cancellationToken),
                 InlineBody = copied.Content.InlineBody,
                 VersionSalt = ObjectVersions.NewSalt(request.Bucket),
                 Condition = condition,

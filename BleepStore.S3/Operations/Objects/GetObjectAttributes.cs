@@ -81,7 +81,8 @@ internal sealed class GetObjectAttributes(PartReader parts, EncryptionRules encr
             return ObjectVersions.Missing(request);
         }
 
-        await encryptions.ForReadAsync(request, record, cancellationToken);
+        var key = (await encryptions.ForReadAsync(request, record, cancellationToken))?.Key;
+        record = record.Unseal(key);
 
         var page =
             requested.Contains("ObjectParts") && record.UploadId is not null
@@ -108,7 +109,7 @@ internal sealed class GetObjectAttributes(PartReader parts, EncryptionRules encr
 
                 if (requested.Contains("ObjectParts") && record.PartCount > 0)
                 {
-                    WriteParts(writer, record, marker, limit, page);
+                    WriteParts(writer, record, marker, limit, [.. page.Select(part => part.Unseal(key))]);
                 }
 
                 if (requested.Contains("StorageClass"))

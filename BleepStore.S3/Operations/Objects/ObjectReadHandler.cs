@@ -130,6 +130,7 @@ internal sealed class ObjectReadHandler(
         var encryption = withContent
             ? await encryptions.ForReadAsync(request, record, cancellationToken)
             : await encryptions.ForHeadAsync(request, record, cancellationToken);
+        record = record.Unseal(encryption?.Key);
         if (ReadConditions.Evaluate(request.Header, record, time) is { } condition)
         {
             var unmet = S3Response
@@ -254,7 +255,7 @@ internal sealed class ObjectReadHandler(
                 record.PartCount == 0 ? null : record.PartCount.ToString(CultureInfo.InvariantCulture)
             )
             .WithObject(request, record, wholeObject: record.PartCount <= 1 && !isComposite)
-            .WithPartChecksum(part?.Checksum, record.Checksum);
+            .WithPartChecksum(part?.Unseal(encryption?.Key).Checksum, record.Checksum);
     }
 
     /// <summary>Finds a part by its position. A non-multipart object is treated as a single part.</summary>

@@ -150,7 +150,7 @@ internal sealed class PutObject(
                 Time = time.GetUtcNow(),
                 Bucket = request.Bucket.Name,
                 BucketId = request.Bucket.BucketId,
-                Object = record,
+                Object = await encryptions.SealAsync(record, encryption?.Key, cancellationToken),
                 InlineBody = content.InlineBody,
                 VersionSalt = ObjectVersions.NewSalt(request.Bucket),
                 Condition = condition,

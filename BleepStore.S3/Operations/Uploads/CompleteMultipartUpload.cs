@@ -98,10 +98,10 @@ internal sealed class CompleteMultipartUpload(
             return await ReplayAsync(request, list, cancellationToken);
         }
 
-        await encryptions.CheckCompletionAsync(request, upload, cancellationToken);
+        var key = await encryptions.CheckCompletionAsync(request, upload, cancellationToken);
         RejectNewLock(request, upload);
         list.RequireChecksums(upload);
-        var (parts, encryption) = await MatchPartsAsync(request, upload, list, cancellationToken);
+        var (parts, encryption) = await MatchPartsAsync(request, upload, list, key, cancellationToken);
         list.RequireConsecutive(upload);
         var checksum = PartList.ComputeChecksum(upload, parts);
         PartList.VerifyObjectChecksum(request, upload, checksum, parts);
@@ -135,7 +135,7 @@ internal sealed class CompleteMultipartUpload(
                 Bucket = request.Bucket.Name,
                 BucketId = request.Bucket.BucketId,
                 UploadId = upload.UploadId,
-                Object = record,
+                Object = await encryptions.SealAsync(record, key, cancellationToken),
                 Parts = [.. parts.Select(part => new ManifestPart(part.PartNumber, part.Size))],
                 PartsDigest = Commands.CompleteUpload.DigestParts(parts),
                 PartListDigest = list.Digest(),
@@ -159,10 +159,11 @@ internal sealed class CompleteMultipartUpload(
         S3Request request,
         UploadRecord upload,
         PartList list,
+        DataKey? customerDataKey,
         CancellationToken cancellationToken
     )
     {
-        var parts = list.Match(upload, await ReadPartsAsync(upload.UploadId, cancellationToken));
+        var parts = list.Match(upload, await ReadPartsAsync(upload.UploadId, customerDataKey, cancellationToken));
 
         // A copied part may have encrypted the upload since its record was read.
         var encryption = upload.Encryption
@@ -173,7 +174,7 @@ internal sealed class CompleteMultipartUpload(
         }
 
         await inherited.EncryptPartsAsync(request, upload, parts, encryption, cancellationToken);
-        parts = list.Match(upload, await ReadPartsAsync(upload.UploadId, cancellationToken));
+        parts = list.Match(upload, await ReadPartsAsync(upload.UploadId, customerDataKey, cancellationToken));
         return parts.All(part => part.Encryption is not null)
             ? (parts, encryption)
             : throw new S3Exception(S3Errors.OperationAborted);
@@ -255,7 +256,7 @@ internal sealed class CompleteMultipartUpload(
                 request,
                 completed.Outcome,
                 completed.ETag,
-                ReplayedChecksum(request, list, completed.Checksum),
+                ReplayedChecksum(request, list, completed.Checksum.IsSealed() ? null : completed.Checksum),
                 list.Parts.Length
             )
             : PartParameters.NoSuchUpload(request);
@@ -276,6 +277,7 @@ internal sealed class CompleteMultipartUpload(
 
     private async ValueTask<Dictionary<int, PartRecord>> ReadPartsAsync(
         string uploadId,
+        DataKey? key,
         CancellationToken cancellationToken
     )
     {
@@ -285,7 +287,7 @@ internal sealed class CompleteMultipartUpload(
             var page = await metadata.ListPartsAsync(uploadId, after, PartsPerPage, cancellationToken);
             foreach (var part in page)
             {
-                parts[part.PartNumber] = part;
+                parts[part.PartNumber] = part.Unseal(key);
                 after = part.PartNumber;
             }
 

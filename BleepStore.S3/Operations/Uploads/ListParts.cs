@@ -58,7 +58,7 @@ internal sealed class ListParts(
             return PartParameters.NoSuchUpload(request);
         }
 
-        var showsChecksums = await encryptions.MayShowChecksumsAsync(request, upload, cancellationToken);
+        var (showsChecksums, dataKey) = await encryptions.MayShowChecksumsAsync(request, upload, cancellationToken);
         var listing = ObjectListing.Read(request.Query, "max-parts", dialect.MaxMultipartPage);
         using var lease = await limiter.AcquireAsync(request.Tenant, cancellationToken);
         var parts = await metadata.ListPartsAsync(upload.UploadId, marker, limit + 1, cancellationToken);
@@ -100,7 +100,7 @@ internal sealed class ListParts(
                     writer.Element("LastModified", part.LastModified);
                     writer.ETag(part.ETag);
                     writer.Element("Size", part.Size);
-                    if (showsChecksums && upload.ChecksumAlgorithm != 0 && part.Checksum is { } checksum)
+                    if (showsChecksums && upload.ChecksumAlgorithm != 0 && part.Unseal(dataKey).Checksum is { } checksum)
                     {
                         writer.Element(
                             "Checksum" + ((ChecksumAlgorithm)checksum.Algorithm).Info().Name,

@@ -5,6 +5,7 @@ using System.Text;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Operations.Objects;
 using BleepStore.S3.Rules.Conditions;
+using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Checksums;
 using BleepStore.S3.Wire.Protocol;
@@ -316,13 +317,14 @@ internal sealed class PartList
             && sent.AsSpan().SequenceEqual(computed.AsSpan(0, dash))
         );
 
+    // A checksum is still sealed if the request needs no SSE-C key and has none. The ETag alone then identifies the part.
     private static bool MatchesStoredChecksum(
         ChecksumRecord? stored,
         (ChecksumAlgorithm Algorithm, string Value) sent
     ) =>
         stored is not null
         && stored.Algorithm == (int)sent.Algorithm
-        && Convert.ToBase64String(stored.Value.Span) == sent.Value;
+        && (stored.IsSealed() || Convert.ToBase64String(stored.Value.Span) == sent.Value);
 
     private static ListedPart ParsePart(XmlNode node)
     {

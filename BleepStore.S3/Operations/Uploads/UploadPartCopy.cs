@@ -219,9 +219,10 @@ internal sealed class UploadPartCopy(
             Segments = copied.Content.Segments,
             Encryption = encryption?.Record,
         };
+        var stored = await encryptions.SealAsync(part, encryption?.Key, cancellationToken);
         var outcome = await blobs.CommitAsync(
             metadata,
-            PartParameters.Put(request, part, copied.Content.InlineBody, time),
+            PartParameters.Put(request, stored, copied.Content.InlineBody, time),
             copied.Content,
             cancellationToken
         );

@@ -97,6 +97,10 @@ internal sealed class DataKey(byte[] key, byte[]? eTagKey)
             ? keySalt[..^BlobIdBytes]
             : keySalt;
 
+    /// <summary>Returns bytes with which to encrypt one checksum. The salt must be random.</summary>
+    public byte[] DeriveChecksumPad(byte[] salt, int length) =>
+        HKDF.DeriveKey(HashAlgorithmName.SHA256, key, length, salt, [.. "bleepstore checksum 1"u8]);
+
     public override string ToString() => "data key";
 
     private static SegmentCipher CreateCipher(Span<byte> derived)

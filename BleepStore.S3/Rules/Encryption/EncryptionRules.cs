@@ -1,6 +1,8 @@
+using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Wire.Checksums;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Rules.Encryption;
@@ -8,7 +10,7 @@ namespace BleepStore.S3.Rules.Encryption;
 /// <summary>
 /// Selects the encryption mode and key from request headers, bucket defaults and stored records. Completes synchronously when no encryption applies.
 /// </summary>
-internal sealed class EncryptionRules(ObjectKeys keys, IKmsPermissions permissions, EncryptionSettings settings)
+internal sealed class EncryptionRules(ObjectKeys keys, IKmsPermissions permissions, EncryptionSettings settings, IMetadataStore metadata)
 {
     private static readonly EncryptionRequest SseS3Request = new(EncryptionMode.SseS3);
 
@@ -169,9 +171,10 @@ internal sealed class EncryptionRules(ObjectKeys keys, IKmsPermissions permissio
 
     /// <summary>
     /// Validates the SSE-C key for CompleteMultipartUpload. As in AWS, the key is required only if the upload specifies a checksum algorithm.
+    /// Returns the data key if the request has the SSE-C key.
     /// </summary>
     /// <exception cref="S3Exception">The key is incorrect, or is required but missing.</exception>
-    public async ValueTask CheckCompletionAsync(
+    public async ValueTask<DataKey?> CheckCompletionAsync(
         S3Request request,
         UploadRecord upload,
         CancellationToken cancellationToken
@@ -180,19 +183,29 @@ internal sealed class EncryptionRules(ObjectKeys keys, IKmsPermissions permissio
         EncryptionHeaders.RejectWriteHeaders(request.Header, mayRepeat: upload.Encryption);
         if (EncryptionHeaders.ReadCustomerKey(request.Header, IsSecure(request)) is { } customerKey)
         {
-            await OpenUploadAsync(upload.Encryption, customerKey, cancellationToken);
+            return (await OpenUploadAsync(upload.Encryption, customerKey, cancellationToken))?.Key;
         }
-        else if (upload is { Encryption.Mode: EncryptionMode.SseC, ChecksumAlgorithm: not 0 })
-        {
-            throw KeyMissing();
-        }
+
+        // The checksums of the parts are sealed, so comparing them with that of the object takes the key too.
+        var hasChecksum = upload.ChecksumAlgorithm != 0 || ChecksumAlgorithms.HeaderNames.Any(name => request.Header(name) is not null);
+        return hasChecksum && upload.Encryption is { Mode: EncryptionMode.SseC } ? throw KeyMissing() : null;
     }
+
+    /// <summary>Returns the record to store, which has <see cref="SealedChecksums"/> if it uses SSE-C.</summary>
+    public async ValueTask<ObjectRecord> SealAsync(ObjectRecord record, DataKey? key, CancellationToken cancellationToken) =>
+        key is not null && await SealsAsync(record.Encryption, cancellationToken) ? record with { Checksum = record.Checksum.Seal(key) } : record;
+
+    /// <inheritdoc cref="SealAsync(ObjectRecord, DataKey?, CancellationToken)"/>
+    public async ValueTask<PartRecord> SealAsync(PartRecord part, DataKey? key, CancellationToken cancellationToken) =>
+        key is not null && await SealsAsync(part.Encryption, cancellationToken)
+            ? part with { Checksum = part.Checksum.Seal(key), WholeChecksum = part.WholeChecksum.Seal(key) }
+            : part;
 
     /// <summary>
     /// Returns whether a request may see the checksums of an upload's plaintext, which can identify its content. That takes the upload's SSE-C
-    /// key, or the permission to use its KMS key. No key service is contacted.
+    /// key, or the permission to use its KMS key. No key service is contacted. The data key is that of an SSE-C upload.
     /// </summary>
-    public async ValueTask<bool> MayShowChecksumsAsync(
+    public async ValueTask<(bool IsAllowed, DataKey? Key)> MayShowChecksumsAsync(
         S3Request request,
         UploadRecord upload,
         CancellationToken cancellationToken
@@ -212,16 +225,21 @@ internal sealed class EncryptionRules(ObjectKeys keys, IKmsPermissions permissio
             if (upload.Encryption is { Mode: EncryptionMode.SseC })
             {
                 var customerKey = EncryptionHeaders.ReadListingKey(request.Header, IsSecure(request));
-                await OpenUploadAsync(upload.Encryption, customerKey, cancellationToken);
+                return (true, (await OpenUploadAsync(upload.Encryption, customerKey, cancellationToken))?.Key);
             }
 
-            return true;
+            return (true, null);
         }
         catch (S3Exception e) when (e.Error.Status < StatusCodes.Status500InternalServerError)
         {
-            return false;
+            return (false, null);
         }
     }
+
+    // Release 0.9.0 would send a sealed checksum to its clients.
+    private async ValueTask<bool> SealsAsync(EncryptionRecord? record, CancellationToken cancellationToken) =>
+        record is { Mode: EncryptionMode.SseC }
+        && await ServerFeatures.FindOldServerAsync(metadata, ServerFeatures.SafeDefaults, cancellationToken) is null;
 
     private bool IsSecure(S3Request request) => request.Incoming.IsTls || settings.AllowsCustomerKeysOverHttp;
 
