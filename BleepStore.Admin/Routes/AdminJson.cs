@@ -88,6 +88,7 @@ namespace BleepStore.Admin.Routes;
 [JsonSerializable(typeof(RewindRequest))]
 [JsonSerializable(typeof(RecallRequest))]
 [JsonSerializable(typeof(RootKeyRoutes.RootKeyView))]
+[JsonSerializable(typeof(RootKeyRoutes.KeyUsageView))]
 [JsonSerializable(typeof(ProtectionReport))]
 [JsonSerializable(typeof(Provisioning.RootKeys.RewrapReport))]
 [JsonSerializable(typeof(ServerRoutes.ServerStatus))]

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using BleepStore.Admin.Status;
 using BleepStore.Configuration;
 using BleepStore.Metadata;
 using BleepStore.Provisioning.RootKeys;
@@ -16,6 +17,7 @@ internal sealed class RootKeyRoutes(
     RootKey rootKey,
     RootKeyRotation rotation,
     StoreKeys storeKeys,
+    MissingKmsKeys missing,
     BleepStoreOptions options,
     HostEnvironmentValues environment,
     ServiceRotation? serviceRotation = null,
@@ -39,11 +41,27 @@ internal sealed class RootKeyRoutes(
         ],
     };
 
+    public static readonly AdminRoute<KeyUsageView> GetKeyUsage = new(
+        "GET /admin/root-key/usage",
+        "Count the object versions that need each SSE-KMS key."
+    );
+
     public IEnumerable<BoundRoute> Routes =>
         [
             new(GetRootKey, async (_, token) => AdminResponse.Ok(await ViewAsync(rewrapped: null, token))),
             new(RotateRootKey, RotateAsync),
+            new(GetKeyUsage, CountUsageAsync),
         ];
+
+    private async ValueTask<AdminResponse> CountUsageAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        // The operator may delete a key because of the answer.
+        using var consistency = ReadConsistency.RequireLatest();
+        var usage = new KmsKeyUsage(metadata, new KmsKeyRing(options.Encryption.KmsKeys));
+        var uses = (await usage.CountAsync(isEnough: null, cancellationToken)).Values;
+        missing.Problems = [.. uses.Select(use => use.FindProblem()).OfType<string>()];
+        return AdminResponse.Ok(new KeyUsageView(rootKey.Id, [.. uses]));
+    }
 
     private async ValueTask<AdminResponse> RotateAsync(AdminRequest request, CancellationToken cancellationToken)
     {
@@ -117,6 +135,9 @@ internal sealed class RootKeyRoutes(
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public string? Note { get; init; }
     }
+
+    /// <summary>The keys that the store needs, and the configured SSE-KMS keys that it does not.</summary>
+    internal sealed record KeyUsageView(string RootKey, KmsKeyUse[] KmsKeys);
 
     /// <summary>SSE-KMS material that a key service has wrapped.</summary>
     internal sealed record KmsKeyView(string Name, string Id, string Source);

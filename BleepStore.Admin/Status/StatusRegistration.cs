@@ -33,6 +33,8 @@ internal static class StatusRegistration
         services.AddSingleton<IGaugeSet>(provider => provider.GetRequiredService<DiskWatch>());
         services.AddSingleton<IFindingSource>(provider => provider.GetRequiredService<DiskWatch>());
         services.AddSingleton<IFindingSource>(provider => provider.GetRequiredService<RequestFailures>());
+        services.AddSingleton<MissingKmsKeys>();
+        services.AddSingleton<IFindingSource>(provider => provider.GetRequiredService<MissingKmsKeys>());
         services.AddSingleton<IFindingSource, TierDiskWatch>();
         services.AddSingleton<IFindingSource, ScrubCoverage>();
         services.AddSingleton<IFindingSource, MissingEventTargets>();

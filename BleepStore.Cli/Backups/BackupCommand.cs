@@ -189,7 +189,7 @@ internal static class BackupCommand
             async (run, token) =>
             {
                 await verification.RunAsync(mayRepair, run, token);
-                await keys.RunAsync(repository, run, token);
+                await keys.RunAsync(repository, verification, run, token);
             },
             signals.Stop
         );

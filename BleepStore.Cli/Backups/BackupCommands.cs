@@ -1,6 +1,4 @@
 using System.CommandLine;
-using BleepStore.Configuration;
-using BleepStore.Provisioning.RootKeys;
 using BleepStore.Transfer.Backups;
 
 namespace BleepStore.Cli.Backups;
@@ -94,23 +92,7 @@ internal sealed class BackupCommands(CommandBuilder cli)
 
     private SavedKeyCheck CreateKeyCheck(BackupArguments arguments, ParseResult parsed)
     {
-        return new SavedKeyCheck(_rootKey.Read(parsed), Locate);
-
-        string? Locate(string id)
-        {
-            try
-            {
-                return RootKeyFile.Locate(
-                    id,
-                    ConfigurationLoader.Load(arguments.File, cli.Environment, arguments.Flags),
-                    cli.Environment
-                );
-            }
-            catch (ConfigurationException)
-            {
-                // A target can be verified on any host.
-                return null;
-            }
-        }
+        var host = new HostKeys(arguments, cli.Environment);
+        return new SavedKeyCheck(_rootKey.Read(parsed), host.Locate, manifest => host.For(manifest).Encryption.ToSettings());
     }
 }

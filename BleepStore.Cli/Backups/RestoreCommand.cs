@@ -106,7 +106,8 @@ internal static class RestoreCommand
             }
         }
 
-        return exitCode;
+        var isKeyMissing = notice is not null && await ReportMissingKeysAsync(survey, options, errors, signals.Stop);
+        return isKeyMissing && exitCode == ExitCodes.Success ? ExitCodes.Failure : exitCode;
 
         void Warn(string message) => errors.WriteLine($"bleepstore: warning: {LogText.EscapeControls(message)}");
 
@@ -138,11 +139,7 @@ internal static class RestoreCommand
                 filledTiers = [.. tiers.Tiers.All.Select(tier => tier.Name)];
             }
 
-            if (key is not null)
-            {
-                await key.InstallAsync(metadata, options, host, token);
-            }
-
+            await (key?.InstallAsync(metadata, options, host, token) ?? Task.CompletedTask);
             var held = await RestoreEffects.ReviewAsync(metadata, options, filledTiers, arguments.Time, errors, token);
             await destination.FinishAsync();
             notice = held;
@@ -249,6 +246,20 @@ internal static class RestoreCommand
             KmsKeys = new KmsKeyRing(options.Encryption.KmsKeys),
         };
         return new SnapshotSalvage(survey, settings, time.GetUtcNow());
+    }
+
+    private static async Task<bool> ReportMissingKeysAsync(SnapshotSurvey survey, BleepStoreOptions options, TextWriter errors, CancellationToken cancellationToken)
+    {
+        var keys = new KmsKeyRing(options.Encryption.KmsKeys);
+        var missing = await survey.Needs.ListMissingAsync(keys, survey.Keys, cancellationToken);
+        foreach (var problem in missing)
+        {
+            await errors.WriteLineAsync(
+                $"bleepstore: {LogText.EscapeControls(problem)} They were restored, but are unreadable until the server has that key."
+            );
+        }
+
+        return missing.Count > 0;
     }
 
     private static async Task RemindOfNewKeyAsync(RestoreRootKey? key, string source, TextWriter errors)

@@ -22,6 +22,7 @@ namespace BleepStore.Cli.Printing;
 [JsonSerializable(typeof(BucketCommands.BucketView))]
 [JsonSerializable(typeof(ConfigCheckResult))]
 [JsonSerializable(typeof(KeyProtectCommand.ProtectResult))]
+[JsonSerializable(typeof(KeyUsageCommand.UsageResult))]
 [JsonSerializable(typeof(RestoreMetadataCommand.RestoredMetadata))]
 internal sealed partial class CommandJson : JsonSerializerContext
 {

@@ -41,6 +41,7 @@ internal sealed class KeyCommands(CommandBuilder cli)
                 [_force, _storeKey],
                 RotateAsync
             ),
+            new KeyUsageCommand(cli).Create(),
             new KeyProtectCommand(cli).Create(),
             cli.CreateAdmin(
                 "rewrap",

@@ -281,6 +281,11 @@ internal static class StatusKinds
         Run("Run", "key protect"),
         check: "key_service"
     );
+    public static readonly StatusKind KmsKeyMissing = Define(
+        "kms_key_missing",
+        Error,
+        Run("Configure the key's original material and restart the server, or delete its objects and run", "key usage")
+    );
 
     // Backups, events, tiers and moves.
     public static readonly StatusKind BackupFailed = Define(

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using BleepStore.Configuration;
 using BleepStore.Metadata;
+using BleepStore.Provisioning.RootKeys;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Provisioning.Store;
 using BleepStore.Provisioning.Store.Declarations;
@@ -165,7 +166,7 @@ internal sealed class RestartRehearsal(
 
         // Startup does not wait for the remaining parts.
         _step = RestartStep.KmsKeys;
-        WarnOfLostKmsKeys(options);
+        await CheckLostKmsKeysAsync(options, cancellationToken);
         await CheckKmsKeysAsync(options, cancellationToken);
 
         _step = RestartStep.Tiers;
@@ -220,8 +221,9 @@ internal sealed class RestartRehearsal(
     }
 
     // This is not a failure, because the key may have no objects, or may have been destroyed on purpose.
-    private void WarnOfLostKmsKeys(BleepStoreOptions options)
+    private async Task CheckLostKmsKeysAsync(BleepStoreOptions options, CancellationToken cancellationToken)
     {
+        var hasOtherMaterial = false;
         var configured = new KmsKeyRing(options.Encryption.KmsKeys);
         foreach (var running in server.Options.Encryption.KmsKeys)
         {
@@ -237,7 +239,14 @@ internal sealed class RestartRehearsal(
             {
                 var change = next is null ? "is no longer in encryption.kms.keys" : "has other material now";
                 _findings.Risks.Add($"The {running} {change}. After a restart, its objects would be unreadable.");
+                hasOtherMaterial |= next is not null;
             }
+        }
+
+        var check = new KmsKeyCheck(Metadata, configured, TimeProvider.System);
+        if (hasOtherMaterial && !options.Server.IsReadOnly && await check.FindConflictAsync(cancellationToken) is { } conflict)
+        {
+            _findings.Failures.Add(_step.Fail(conflict, starts: false));
         }
     }
 

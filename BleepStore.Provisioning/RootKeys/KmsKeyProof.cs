@@ -1,7 +1,5 @@
-using System.Runtime.CompilerServices;
 using BleepStore.Common;
 using BleepStore.Metadata;
-using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Wire.Protocol;
@@ -14,8 +12,6 @@ namespace BleepStore.Provisioning.RootKeys;
 /// </summary>
 internal sealed class KmsKeyProof(IMetadataStore metadata, EncryptionSettings settings, KmsKeyCache cache)
 {
-    private const int PageSize = 500;
-
     /// <summary>Returns a sentence for each key that leaves objects unreadable. Skips the keys that the service does not unwrap.</summary>
     public async Task<List<string>> RunAsync(CancellationToken cancellationToken)
     {
@@ -31,23 +27,17 @@ internal sealed class KmsKeyProof(IMetadataStore metadata, EncryptionSettings se
         }
 
         var failures = new Dictionary<KmsKey, (long Count, string First)>();
-        await foreach (var bucket in metadata.EnumerateBucketsAsync(cancellationToken))
+        await foreach (var (bucket, name, record) in KmsKeyUsage.ListAsync(metadata, cancellationToken))
         {
-            await foreach (var (name, record) in ListAsync(bucket.BucketId, cancellationToken))
+            if (
+                record is { Mode: EncryptionMode.SseKms }
+                && settings.KmsKeys.Find(record.KeyId) is { } key
+                && materials.TryGetValue(key, out var candidates)
+                && !Array.Exists(candidates, material => KeyEnvelope.Opens(material, record))
+            )
             {
-                if (
-                    record is { Mode: EncryptionMode.SseKms }
-                    && settings.KmsKeys.Find(record.KeyId) is { } key
-                    && materials.TryGetValue(key, out var candidates)
-                    && !Opens(candidates, record)
-                )
-                {
-                    var (count, first) = failures.GetValueOrDefault(
-                        key,
-                        (0, $"{bucket.Name}/{LogText.Escape(name, 200)}")
-                    );
-                    failures[key] = (count + 1, first);
-                }
+                var (count, first) = failures.GetValueOrDefault(key, (0, $"{bucket}/{LogText.Escape(name, 200)}"));
+                failures[key] = (count + 1, first);
             }
         }
 
@@ -59,36 +49,5 @@ internal sealed class KmsKeyProof(IMetadataStore metadata, EncryptionSettings se
                 + $"{failure.Value.First}. Add their original material to the key's entry, restart the server, and run this command again."
             ),
         ];
-    }
-
-    private static bool Opens(byte[][] candidates, EncryptionRecord record)
-    {
-        try
-        {
-            return Array.Exists(candidates, material => KeyEnvelope.TryUnwrap(material, record) is not null);
-        }
-        catch (InvalidDataException)
-        {
-            return false;
-        }
-    }
-
-    // Uploads come first, so that one that completes during the scan is still seen.
-    private async IAsyncEnumerable<(string Key, EncryptionRecord? Record)> ListAsync(
-        long bucketId,
-        [EnumeratorCancellation] CancellationToken cancellationToken
-    )
-    {
-        await foreach (var upload in metadata.EnumerateUploadsAsync(bucketId, prefix: "", PageSize, cancellationToken))
-        {
-            yield return (upload.Key, upload.Encryption);
-        }
-
-        await foreach (
-            var version in metadata.EnumerateVersionsAsync(bucketId, prefix: "", PageSize, cancellationToken)
-        )
-        {
-            yield return (version.Key, version.Encryption);
-        }
     }
 }

@@ -10,6 +10,12 @@ internal sealed class BackupVerification(BackupRepository repository)
 {
     private IReadOnlyList<string> DamagedKeyFiles => repository.Target.Key?.DamagedFiles ?? [];
 
+    /// <summary>The keys that any snapshot needs. Known after the run.</summary>
+    public KeyNeeds Needs { get; } = new();
+
+    /// <summary>True if objects of the latest snapshot need the root key. Known after the run.</summary>
+    public bool? LatestNeedsRootKey { get; private set; }
+
     /// <summary>Verifies every snapshot, and marks the damage for the status and the next backup. Never deletes or replaces backup data.</summary>
     /// <param name="mustRemember">True to fail if the marks cannot be written.</param>
     public async Task RunAsync(bool mustRemember, CheckRun progress, CancellationToken cancellationToken)
@@ -190,6 +196,7 @@ internal sealed class BackupVerification(BackupRepository repository)
             foreach (var chunk in manifest.Metadata.Where(chunk => seen.Add((chunk, manifest.Format))))
             {
                 var rows = await repository.FindChunkAsync(chunk, cancellationToken) ?? [];
+                rows.ForEach(Needs.Observe);
                 foreach (var row in rows.Where(row => row.Record is ObjectRecord or PartRecord))
                 {
                     progress.CountRecord();
@@ -199,6 +206,8 @@ internal sealed class BackupVerification(BackupRepository repository)
                     }
                 }
             }
+
+            LatestNeedsRootKey ??= Needs.NeedsRootKey;
         }
     }
 }

@@ -1,5 +1,6 @@
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
+using BleepStore.S3.KeyServices;
 using BleepStore.S3.Rules.Encryption;
 
 namespace BleepStore.Transfer.Backups;
@@ -26,13 +27,50 @@ internal sealed class KeyNeeds
         }
     }
 
-    public void UnionWith(KeyNeeds other)
+    /// <summary>Describes each needed SSE-KMS key that the given keys cannot provide. Asks their key services.</summary>
+    /// <param name="snapshot">Holds the material that key services have wrapped.</param>
+    public async Task<List<string>> ListMissingAsync(KmsKeyRing keys, BackupKeys snapshot, CancellationToken cancellationToken)
     {
-        NeedsRootKey |= other.NeedsRootKey;
-        foreach (var (name, record) in other.KmsKeys)
+        var problems = new List<string>();
+        foreach (var (name, record) in KmsKeys)
         {
-            KmsKeys.TryAdd(name, record);
+            if (await FindProblemAsync(keys.Find(name), record, snapshot, cancellationToken) is { } problem)
+            {
+                problems.Add($"Objects need KMS key {name}, {problem}");
+            }
         }
+
+        return problems;
+    }
+
+    private static async Task<string?> FindProblemAsync(KmsKey? key, EncryptionRecord record, BackupKeys snapshot, CancellationToken cancellationToken)
+    {
+        if (key is null)
+        {
+            return "which is missing from encryption.kms.keys.";
+        }
+
+        if (!key.Material.IsEmpty && KeyEnvelope.Opens(key.Material, record))
+        {
+            return null;
+        }
+
+        try
+        {
+            foreach (var wrapped in key.Service is null ? [] : snapshot.Protected.ListMaterial(key))
+            {
+                if (KeyEnvelope.Opens(await key.Service!.UnwrapAsync(wrapped, snapshot.Manifest.StoreId, cancellationToken), record))
+                {
+                    return null;
+                }
+            }
+        }
+        catch (KeyServiceException e)
+        {
+            return $"which its key service did not unwrap. {e.Message}";
+        }
+
+        return "whose original material is missing from encryption.kms.keys.";
     }
 
     private void Add(EncryptionRecord record)

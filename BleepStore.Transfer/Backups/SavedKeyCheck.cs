@@ -1,17 +1,20 @@
 using BleepStore.Maintenance.Integrity;
 using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.KeyServices;
+using BleepStore.S3.Rules.Encryption;
 using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Transfer.Backups;
 
-/// <summary>Names the root keys that a target's snapshots need and lack, and tests the operator's saved copy.</summary>
-/// <param name="saved">The key to test, if any.</param>
-/// <param name="locate">Returns where this host has the key with an ID, or null.</param>
-internal sealed class SavedKeyCheck(RootKey? saved, Func<string, string?> locate)
+/// <summary>Names the keys that a target's snapshots need and lack, and tests those that this host has.</summary>
+/// <param name="saved">The root key to test, if any.</param>
+/// <param name="locate">Returns where this host has the root key with an ID, or null.</param>
+/// <param name="settingsFor">Returns the SSE-KMS keys and key services with which a snapshot would be restored.</param>
+internal sealed class SavedKeyCheck(RootKey? saved, Func<string, string?> locate, Func<SnapshotManifest, EncryptionSettings> settingsFor)
 {
-    /// <summary>Adds a note for each key. Skips damaged snapshots, which the verification reports.</summary>
-    /// <exception cref="BackupTargetException">The saved key is not that of the latest snapshot.</exception>
-    public async Task RunAsync(BackupRepository repository, CheckRun progress, CancellationToken cancellationToken)
+    /// <summary>Adds a note for each root key. Skips damaged snapshots, which the verification reports.</summary>
+    /// <exception cref="BackupTargetException">A needed key is missing, or the saved key is not that of the latest snapshot.</exception>
+    public async Task RunAsync(BackupRepository repository, BackupVerification verification, CheckRun progress, CancellationToken cancellationToken)
     {
         var newestFirst = new List<BackupKeys>();
         await foreach (var manifest in repository.ReadManifestsAsync(cancellationToken))
@@ -23,22 +26,62 @@ internal sealed class SavedKeyCheck(RootKey? saved, Func<string, string?> locate
             }
         }
 
+        var carried = new CarriedKeys(repository);
+        var problems = new List<string>();
         foreach (var group in newestFirst.GroupBy(keys => (keys.LocalRootKeyId, keys.Protected.Root?.Service)))
         {
-            var isSealed =
-                await new CarriedKeys(repository).FindSealAsync(group.First().Manifest.Name, cancellationToken)
-                is not null;
+            var isSealed = group.Key.LocalRootKeyId is { } id && await carried.ListSealsAsync(id, cancellationToken) is not [];
             progress.AddLimitation(Describe([.. group], isSealed));
+
+            // The manual tells the operator to keep the retired keys of earlier snapshots elsewhere.
+            var isNeeded = verification.LatestNeedsRootKey == true && ReferenceEquals(group.First(), newestFirst[0]);
+            var isCarried = isSealed || group.Any(keys => keys.Manifest.RootKey is not null);
+            if (isNeeded && !isCarried && saved is null && group.Key.LocalRootKeyId is { } lacked && locate(lacked) is null)
+            {
+                problems.Add($"Objects need root key {lacked}, which neither the target nor this configuration has. Pass it with --root-key FILE.");
+            }
+        }
+
+        if (newestFirst is [var newest, ..])
+        {
+            var settings = settingsFor(newest.Manifest);
+            problems.AddRange(await ListServiceFailuresAsync(newestFirst, settings.RootKeyService, cancellationToken));
+            problems.AddRange(await verification.Needs.ListMissingAsync(settings.KmsKeys, newest, cancellationToken));
         }
 
         if (saved is not null && newestFirst.FirstOrDefault()?.IsOpenedBy(saved) != true)
         {
-            throw new BackupTargetException(
+            problems.Add(
                 newestFirst is [{ LocalRootKeyId: { } needed } latest, ..]
                     ? $"The saved key is {saved.Id}, but snapshot {latest.Manifest.Name} needs root key {needed}. Save that key too."
                     : "The saved key was not tested, because the latest snapshot is unreadable or uses no local root key."
             );
         }
+
+        if (problems.Count > 0)
+        {
+            throw new BackupTargetException(string.Join(' ', problems));
+        }
+    }
+
+    // Each wrapped key is tested, because the service may have retired the version of its own key that wrapped an older one.
+    private static async Task<List<string>> ListServiceFailuresAsync(List<BackupKeys> newestFirst, KeyProtector? service, CancellationToken cancellationToken)
+    {
+        var failures = new List<string>();
+        var wrapped = newestFirst.Where(keys => service is not null && keys.Protected.Root is not null);
+        foreach (var (manifest, keys, _) in wrapped.DistinctBy(keys => keys.Protected.Root))
+        {
+            try
+            {
+                _ = await keys.OpenRootKeyAsync(service, manifest.StoreId, cancellationToken);
+            }
+            catch (KeyServiceException e)
+            {
+                failures.Add($"Failed to unwrap root key {keys.Root!.Id} of snapshot {manifest.Name}. {e.Message}");
+            }
+        }
+
+        return failures;
     }
 
     private string? Describe(BackupKeys[] group, bool isSealed)
@@ -50,7 +93,8 @@ internal sealed class SavedKeyCheck(RootKey? saved, Func<string, string?> locate
                 : $"{group.Length} snapshots from {group[^1].Manifest.Name} to {latest.Manifest.Name}";
         if (latest.Protected.Root is { } root)
         {
-            return $"a full restore of {snapshots} needs {root.Service}, which protects the root key and was not tested";
+            var remark = settingsFor(latest.Manifest).RootKeyService is null ? " and was not tested" : "";
+            return $"a full restore of {snapshots} needs {root.Service}, which protects the root key{remark}";
         }
 
         if (saved is not null && group.All(keys => keys.IsOpenedBy(saved)))

@@ -8,6 +8,7 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
+using BleepStore.S3.Rules.Encryption;
 using BleepStore.Storage;
 using BleepStore.Storage.Gateways;
 using BleepStore.Storage.Local;
@@ -132,9 +133,11 @@ internal sealed class StoreRestore(
             cancellationToken
         );
         var properties = SnapshotRow.NoProperties;
+        var needs = new KeyNeeds();
         await foreach (var row in ReadRowsAsync(manifest, progress, cancellationToken))
         {
             properties = row.Properties;
+            needs.Observe(row);
             if (row.Record is BucketRecord bucket)
             {
                 _buckets[bucket.BucketId] = bucket.Name;
@@ -175,6 +178,11 @@ internal sealed class StoreRestore(
                 time.GetUtcNow(),
                 cancellationToken
             );
+        }
+
+        foreach (var id in needs.KmsKeys.Keys)
+        {
+            await new KmsKeyLedger(metadata, time).UpdateAsync(id, expected: null, KmsKeyLedger.Unknown, cancellationToken);
         }
 
         // The restored store has other disks than the snapshot's pool.

@@ -6,6 +6,7 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Accounts;
+using BleepStore.S3.Rules.Encryption;
 using BleepStore.Storage.Pool.Layout;
 using BleepStore.Transfer.Backups;
 
@@ -44,6 +45,7 @@ internal static class CarriedProperties
         (ExpirationHold.Property, OnSameStorage),
         (EventHold.Property, StoreMoves.Conversion),
         (GatewayHold.Property, StoreMoves.Conversion),
+        (KmsKeyLedger.Prefix, OnSameStorage),
         (PartialRestore.Property, OnSameStorage | StoreMoves.Backup),
         (OwnershipLedger.Property, StoreMoves.Conversion),
         ("tiers/", StoreMoves.Conversion),

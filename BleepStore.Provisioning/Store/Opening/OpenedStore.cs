@@ -48,6 +48,9 @@ internal sealed record OpenedStore(
     /// <summary>Null unless a newer configuration has kept this server's own from being applied.</summary>
     public StoreSeeding? DeferredSeeding { get; init; }
 
+    /// <summary>Describes each SSE-KMS key that objects needed and lacked at startup.</summary>
+    public string[] KmsKeyProblems { get; init; } = [];
+
     /// <summary>Null unless the database could be shared and the storage cannot.</summary>
     public SingleServerCheck? SingleServer { get; init; }
 

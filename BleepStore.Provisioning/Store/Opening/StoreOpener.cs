@@ -238,8 +238,10 @@ internal static class StoreOpener
         {
             var rootKey = await OpenRootKeyAsync(options, environment, store.Metadata, cancellationToken);
             await StoreRefusals.RequireNoneAsync(store.Metadata, rootKey, options, cancellationToken);
+            var kmsKeys = new KmsKeyCheck(store.Metadata, new KmsKeyRing(options.Encryption.KmsKeys), environment.Time);
             return new OpenedStore(store.Metadata, store.Storage, store.Metadata.StoreId, store.Boot, rootKey)
             {
+                KmsKeyProblems = await kmsKeys.InspectAsync(cancellationToken),
                 Ownership = store.Ownership,
                 Disks = store.Disks,
             };

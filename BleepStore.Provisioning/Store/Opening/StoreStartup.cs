@@ -156,6 +156,7 @@ internal sealed class StoreStartup(
         await FinishClusterConversionAsync(store, cancellationToken);
         await FinishKeyRotationAsync(store, cancellationToken);
         await DetectCopyAsync(store, cancellationToken);
+        store = await RecordKmsKeysAsync(store, cancellationToken);
         store = await SeedAsync(store, cancellationToken);
         await ConfigurationFileRecord.SaveAsync(metadata, options, environment.Time, cancellationToken);
         store.Protection?.RequireLog();
@@ -437,6 +438,12 @@ internal sealed class StoreStartup(
         {
             // The next key has encrypted nothing. The rotation's job reports the failure, and a new rotation replaces the key.
         }
+    }
+
+    private async Task<OpenedStore> RecordKmsKeysAsync(OpenedStore store, CancellationToken cancellationToken)
+    {
+        var check = new KmsKeyCheck(store.Metadata, new KmsKeyRing(options.Encryption.KmsKeys), environment.Time);
+        return store with { KmsKeyProblems = await check.RecordAsync(cancellationToken) };
     }
 
     private async Task<OpenedStore> SeedAsync(OpenedStore store, CancellationToken cancellationToken)

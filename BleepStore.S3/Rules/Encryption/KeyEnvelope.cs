@@ -92,6 +92,19 @@ internal static class KeyEnvelope
     public static byte[]? TryUnwrap(ReadOnlySpan<byte> wrappingKey, EncryptionRecord record) =>
         TryUnwrap(wrappingKey, record.WrappedKey.Span, PurposeOf(record.Mode, record.KeyId, record.Context));
 
+    /// <summary>Returns false if the wrapping key does not match, or the envelope is corrupt.</summary>
+    public static bool Opens(ReadOnlySpan<byte> wrappingKey, EncryptionRecord record)
+    {
+        try
+        {
+            return TryUnwrap(wrappingKey, record) is not null;
+        }
+        catch (InvalidDataException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Builds the HKDF context that binds an envelope to its encryption settings.</summary>
     public static byte[] PurposeOf(EncryptionMode mode, string keyId, string? context) =>
         Encoding.UTF8.GetBytes($"bleepstore data key 1\n{(int)mode}\n{keyId}\n{context}");

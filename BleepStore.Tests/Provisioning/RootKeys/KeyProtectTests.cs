@@ -99,7 +99,8 @@ public sealed class KeyProtectTests
 
         await vault.DestroyAsync("destroyed");
         await CheckAsync(source.Server);
-        await restored.RunAsync(ExitCodes.Success, "restore", backups);
+        (await restored.RunAsync(ExitCodes.Failure, "backup", "verify", backups)).ShouldContain("KMS key destroyed");
+        (await restored.RunAsync(ExitCodes.Failure, "restore", backups)).ShouldContain("KMS key destroyed");
         (await restored.RunAsync(ExitCodes.Failure, "check", "--deep")).ShouldContain(
             "an SSE-KMS key is not available"
         );

@@ -24,6 +24,8 @@ internal sealed class SnapshotSurvey
 
     public bool HasPoolData { get; private set; }
 
+    public KeyNeeds Needs { get; } = new();
+
     /// <summary>Bucket names by ID.</summary>
     public Dictionary<long, string> Buckets { get; } = [];
 
@@ -111,6 +113,7 @@ internal sealed class SnapshotSurvey
     private void Observe(SnapshotEntry entry)
     {
         var row = entry.Row;
+        Needs.Observe(row);
         if (entry.Gap is { } gap)
         {
             Missing.UnionWith(gap.Chunks);

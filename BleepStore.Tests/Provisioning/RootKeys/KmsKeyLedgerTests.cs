@@ -1,0 +1,106 @@
+using BleepStore.Metadata;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.Tests.Maintenance.Ownership;
+using BleepStore.Tests.Transfer.Backups;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace BleepStore.Tests.Provisioning.RootKeys;
+
+/// <summary>The store knows which SSE-KMS keys it needs (ADR 119).</summary>
+[Part(Parts.Slow)]
+public sealed class KmsKeyLedgerTests : RestoreScenario
+{
+    private const string Name = "payroll/march";
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Other_material_starts_only_while_no_object_uses_the_ID(bool hasLedger)
+    {
+        await StartAsync(Original, seed: 1);
+        await StartAsync(Original, seed: 2);
+        (await KeySteps.TryPutAsync(Original.Server.Client, Name)).ShouldBe(KeySteps.Ok);
+        var ledger = new KmsKeyLedger(Original.Server.Services.GetRequiredService<IMetadataStore>(), TimeProvider.System);
+        var (id, fingerprint) = (await ledger.ReadAsync(Token)).ShouldHaveSingleItem();
+        await ledger.UpdateAsync(id, fingerprint, hasLedger ? fingerprint : null, Token);
+
+        var error = await Should.ThrowAsync<Exception>(() => StartAsync(Original, seed: 1));
+
+        error.Message.ShouldContain("KMS key payroll has other material");
+        await StartAsync(Original, seed: 2);
+        (await KeySteps.TryGetAsync(Original.Server.Client, Name)).ShouldBe(KeySteps.Ok);
+    }
+
+    [Fact]
+    public async Task A_removed_key_is_reported_until_nothing_needs_it()
+    {
+        await BackUpObjectAsync();
+        (await Original.RunSuccessfullyAsync("key", "usage")).ShouldContain("payroll: needed by 1 object version");
+
+        await StartAsync(Original, seed: null);
+
+        (await ExpectAsync(Original, ExitCodes.Failure, "status")).ShouldContain("KMS key payroll is missing");
+        await ExpectAsync(Original, ExitCodes.Failure, "key", "usage");
+        await Original.DeleteAsync(Name);
+        (await Original.RunSuccessfullyAsync("key", "usage", "--backup", Target)).ShouldContain("payroll: needed by 1 snapshot");
+        (await Original.RunAsync("status")).Output.ShouldNotContain("payroll");
+        await StartAsync(Original, seed: 1);
+        (await Original.RunSuccessfullyAsync("key", "usage")).ShouldContain("payroll: not needed");
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData(2)]
+    public async Task A_verification_and_a_restore_name_the_key_that_they_lack(int? seed)
+    {
+        await BackUpObjectAsync();
+        await Original.RunSuccessfullyAsync("backup", "verify", Target);
+        var host = AddHost("new");
+        Configure(host, seed);
+
+        (await ExpectAsync(host, ExitCodes.Failure, "backup", "verify", Target)).ShouldContain("KMS key payroll");
+        (await ExpectAsync(host, ExitCodes.Failure, "restore", Target)).ShouldContain("KMS key payroll");
+
+        await StartAsync(host, seed: null);
+        (await ExpectAsync(host, ExitCodes.Failure, "status")).ShouldContain("KMS key payroll is missing");
+        await StartAsync(host, seed: 1);
+        (await KeySteps.TryGetAsync(host.Server.Client, Name)).ShouldBe(KeySteps.Ok);
+    }
+
+    [Fact]
+    public async Task A_verification_fails_on_a_host_that_lacks_the_root_key_of_encrypted_objects()
+    {
+        await Original.StartAsync();
+        await PutEncryptedAsync("secret");
+        await BackUpWithoutKeyAsync(Original);
+        var host = AddHost("new");
+
+        (await ExpectAsync(host, ExitCodes.Failure, "backup", "verify", Target)).ShouldContain("Objects need root key");
+
+        await host.RunSuccessfullyAsync("backup", "verify", Target, "--root-key", KeyOf(Original));
+    }
+
+    private static void Configure(TestDeployment store, int? seed)
+    {
+        store.Settings.Remove("encryption.kms.keys.0.id");
+        store.Settings.Remove("encryption.kms.keys.0.material");
+        if (seed is not null)
+        {
+            store.Settings["encryption.kms.keys.0.id"] = "payroll";
+            store.Settings["encryption.kms.keys.0.material"] = Convert.ToBase64String(SeededBytes.Create(32, seed.Value));
+        }
+    }
+
+    private static Task StartAsync(TestDeployment store, int? seed)
+    {
+        Configure(store, seed);
+        return store.StartAsync();
+    }
+
+    private async Task BackUpObjectAsync()
+    {
+        await StartAsync(Original, seed: 1);
+        (await KeySteps.TryPutAsync(Original.Server.Client, Name)).ShouldBe(KeySteps.Ok);
+        await BackUpAsync(Original, "--with-root-key");
+    }
+}
