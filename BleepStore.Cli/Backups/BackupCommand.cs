@@ -312,7 +312,7 @@ internal static class BackupCommand
         run.State switch
         {
             CheckState.Failed
-                when run.Name == "restore"
+                when run.Name is "restore" or "test"
                     && run.Findings().Any(finding => finding.Kind == FindingKind.RecordInconsistent) =>
                 ExitCodes.DamageFound,
             CheckState.Failed => ExitCodes.Failure,

@@ -66,6 +66,7 @@ internal sealed class BackupCommands(CommandBuilder cli)
                     )
             )
         );
+        command.Subcommands.Add(new RehearsalCommand(cli, _shared).Create());
         command.Subcommands.Add(
             _shared.CreateCommand(
                 "prune",

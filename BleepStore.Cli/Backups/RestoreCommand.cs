@@ -187,7 +187,7 @@ internal static class RestoreCommand
     }
 
     /// <summary>Selects the snapshot and reads all of its metadata, so that a refusal leaves the destination empty.</summary>
-    private static async Task<SnapshotSurvey> SurveyAsync(
+    public static async Task<SnapshotSurvey> SurveyAsync(
         BackupRepository repository,
         RestoreChoices choices,
         Action<Finding> report,

@@ -124,6 +124,14 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
     public void Advance(long done, long expected) =>
         _progress = expected > 0 ? Math.Min(1, (double)done / expected) : null;
 
+    /// <summary>Restarts the counts of work, before a second pass over the same objects. The findings remain.</summary>
+    public void ResetCounts()
+    {
+        Interlocked.Exchange(ref _records, 0);
+        Interlocked.Exchange(ref _blobs, 0);
+        Interlocked.Exchange(ref _bytes, 0);
+    }
+
     public void CountRecord() => Count(ref _records, 1);
 
     public void CountBlob() => Count(ref _blobs, 1);

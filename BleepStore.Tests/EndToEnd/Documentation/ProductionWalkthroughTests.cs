@@ -48,7 +48,7 @@ public sealed class ProductionWalkthroughTests
         const string page = "operate/lost-host.md";
         var production = Guide
             .ReadScript("deploy/production.md")
-            .Split("install -d -o bleepstore -g bleepstore -m 700 /var/tmp")[0];
+            .Split("bleepstore backup test ")[0];
         var steps = Guide.ReadScript(page).Split('\n', StringSplitOptions.RemoveEmptyEntries)[1..];
         var fromDrives = Array.FindAll(steps, step => !step.Contains("bleepstore restore ", StringComparison.Ordinal));
         var fromBackup = Array.FindAll(steps, step => !step.Contains("restore-metadata", StringComparison.Ordinal));
