@@ -57,14 +57,14 @@ internal sealed class RestoreRehearsal(BackupRepository repository, SnapshotSurv
         var manifest = survey.Manifest;
         var options = ConfigurationLoader.Load(new Dictionary<string, SourcedValue> { ["data"] = new(folder, "backup test") });
         await using var store = await RestoreTarget.OpenAsync(
-            options with { Storage = options.Storage with { MinFree = host.Storage.MinFree } },
+            options,
             new HostEnvironmentValues { Variables = new Dictionary<string, string>(), MetadataReserveBytes = 0 },
             manifest.StoreId,
             manifest.HighestBoot,
             new RestorePlan(survey, SalvageKey: null),
             cancellationToken
         );
-        if (store.Storage.FreeBytes is { } free && free < manifest.StoredBytes)
+        if (store.Storage.FreeBytes - (host.Storage.MinFree ?? 0) is { } free && free < manifest.StoredBytes)
         {
             throw new IOException(
                 $"The test needs {ByteSizes.Describe(manifest.StoredBytes)}, but {Path.GetDirectoryName(folder)} has only "

@@ -81,8 +81,8 @@ internal sealed class UploadPart(
             cancellationToken
         );
         var part = stored.ToPart(upload, number, encryption?.Record);
-        var command = PartParameters.Put(request, stored, stored.Content.InlineBody, time);
-        var stored = await encryptions.SealAsync(part, encryption?.Key, cancellationToken);
+        part = await encryptions.SealAsync(part, encryption?.Key, cancellationToken);
+        var command = PartParameters.Put(request, part, stored.Content.InlineBody, time);
         var outcome = await blobs.CommitAsync(metadata, command, stored.Content, cancellationToken);
         return OutcomeErrors.Map(outcome, request) is { } error
             ? error
