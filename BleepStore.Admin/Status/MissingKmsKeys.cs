@@ -9,5 +9,6 @@ internal sealed class MissingKmsKeys(OpenedStore store) : IFindingSource
 {
     public string[] Problems { get; set; } = store.KmsKeyProblems;
 
-    public IEnumerable<StatusFinding> ListFindings() => Problems.Select(problem => StatusKinds.KmsKeyMissing.Create(problem));
+    public IEnumerable<StatusFinding> ListFindings() =>
+        Problems.Select(problem => StatusKinds.KmsKeyMissing.Create(problem));
 }

@@ -94,6 +94,8 @@ internal sealed class BackupCommands(CommandBuilder cli)
     private SavedKeyCheck CreateKeyCheck(BackupArguments arguments, ParseResult parsed)
     {
         var host = new HostKeys(arguments, cli.Environment);
-        return new SavedKeyCheck(_rootKey.Read(parsed), host.Locate, manifest => host.For(manifest).Encryption.ToSettings());
+        return new SavedKeyCheck(_rootKey.Read(parsed), host.Locate, manifest =>
+            host.For(manifest).Encryption.ToSettings()
+        );
     }
 }

@@ -12,8 +12,8 @@ internal sealed class HostKeys(BackupArguments arguments, IReadOnlyDictionary<st
 {
     private readonly BleepStoreOptions _options = Load(arguments, environment);
 
-    /// <summary>Returns the configuration with which a snapshot would be restored.</summary>
-    public BleepStoreOptions For(SnapshotManifest manifest) => _options;
+    /// <summary>Returns the configuration, with the SSE-KMS keys that an encrypted target holds.</summary>
+    public BleepStoreOptions For(SnapshotManifest manifest) => ConfigurationBackup.WithKmsKeys(_options, manifest);
 
     /// <inheritdoc cref="RootKeyFile.Locate"/>
     public string? Locate(string id) => RootKeyFile.Locate(id, _options, environment);

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using BleepStore.Cli.Checks;
-using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Provisioning.Store.Restore;
@@ -20,7 +19,8 @@ internal sealed class RehearsalCommand(CommandBuilder cli, TargetOptions shared)
     };
     private readonly Option<string?> _directory = new("--dir")
     {
-        Description = "Directory in which to create the temporary folder, which needs space for all objects (default: TMPDIR)",
+        Description =
+            "Directory in which to create the temporary folder, which needs space for all objects (default: TMPDIR)",
         HelpName = "DIR",
     };
     private readonly RootKeyOption _rootKey = new("Saved root key or cluster secret of the snapshot");
@@ -46,8 +46,14 @@ internal sealed class RehearsalCommand(CommandBuilder cli, TargetOptions shared)
         if (keys.Protected.Root is { } root)
         {
             return saved is null
-                ? await keys.Protected.OpenRootKeyAsync(options.Encryption.RootKeyService, keys.Manifest.StoreId, cancellationToken)
-                : throw new BackupTargetException($"{root.Service} protects the root key. Omit --root-key, and configure encryption.root_key_service.");
+                ? await keys.Protected.OpenRootKeyAsync(
+                    options.Encryption.RootKeyService,
+                    keys.Manifest.StoreId,
+                    cancellationToken
+                )
+                : throw new BackupTargetException(
+                    $"{root.Service} protects the root key. Omit --root-key, and configure encryption.root_key_service."
+                );
         }
 
         if (keys.LocalRootKeyId is not { } id)
@@ -78,14 +84,19 @@ internal sealed class RehearsalCommand(CommandBuilder cli, TargetOptions shared)
             throw new ConfigurationException($"{_directory.Name}: The directory {directory} does not exist.");
         }
 
-        var choices = new RestoreChoices(parsed.GetValue(_snapshot), AllowsPartial: false, AllowsLostKey: false, _rootKey.Read(parsed));
+        var choices = new RestoreChoices(
+            parsed.GetValue(_snapshot),
+            AllowsPartial: false,
+            AllowsLostKey: false,
+            _rootKey.Read(parsed)
+        );
         var host = new HostKeys(arguments, cli.Environment);
         using var signals = new StopSignals(cancellationToken);
         await using var target = arguments.OpenTarget(cli.Errors);
         await using var hold = new ReaderHold(target, arguments.Time);
         await hold.AcquireAsync(signals.Stop);
-        await using var spool = target is S3Target ? new MetadataSpool(target) : null;
-        var repository = new BackupRepository(spool ?? target);
+        await using var spool = BackupTargets.IsS3(target.Name) ? new MetadataSpool(target) : null;
+        var repository = new BackupRepository(spool ?? (IBackupTarget)target);
         var report = new CheckReport(cli.Output, cli.Errors, arguments.IsJson);
         return await BackupCommand.RunAsync("test", report, TestAsync, signals.Stop);
 
@@ -95,7 +106,11 @@ internal sealed class RehearsalCommand(CommandBuilder cli, TargetOptions shared)
             var survey = await RestoreCommand.SurveyAsync(repository, choices, run.Report, cli.Errors, token);
             report.ShowSnapshot(survey.Manifest.Name, target.Name);
             var rootKey = await FindRootKeyAsync(repository, survey.Keys, choices.SavedKey, host, run, token);
-            await new RestoreRehearsal(repository, survey, host.For(survey.Manifest), rootKey).RunAsync(directory, run, token);
+            await new RestoreRehearsal(repository, survey, host.For(survey.Manifest), rootKey).RunAsync(
+                directory,
+                run,
+                token
+            );
         }
     }
 }

@@ -248,9 +248,14 @@ internal static class RestoreCommand
         return new SnapshotSalvage(survey, settings, time.GetUtcNow());
     }
 
-    private static async Task<bool> ReportMissingKeysAsync(SnapshotSurvey survey, BleepStoreOptions options, TextWriter errors, CancellationToken cancellationToken)
+    private static async Task<bool> ReportMissingKeysAsync(
+        SnapshotSurvey survey,
+        BleepStoreOptions options,
+        TextWriter errors,
+        CancellationToken cancellationToken
+    )
     {
-        var keys = new KmsKeyRing(options.Encryption.KmsKeys);
+        var keys = new KmsKeyRing(ConfigurationBackup.WithKmsKeys(options, survey.Manifest).Encryption.KmsKeys);
         var missing = await survey.Needs.ListMissingAsync(keys, survey.Keys, cancellationToken);
         foreach (var problem in missing)
         {

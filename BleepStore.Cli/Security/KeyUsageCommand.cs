@@ -18,7 +18,8 @@ internal sealed class KeyUsageCommand(CommandBuilder cli)
     private readonly Option<bool> _json = new("--json") { Description = "Print the result as JSON" };
     private readonly Option<string[]> _backups = new("--backup")
     {
-        Description = "A backup folder or s3://BUCKET/PREFIX to search; may be repeated (default: the configured targets)",
+        Description =
+            "A backup folder or s3://BUCKET/PREFIX to search; may be repeated (default: the configured targets)",
         HelpName = "TARGET",
     };
 
@@ -35,14 +36,23 @@ internal sealed class KeyUsageCommand(CommandBuilder cli)
     {
         var needs = result
             .KmsKeys.Where(use => use.Versions > 0)
-            .Select(use => (Key: $"KMS key {use.Id}", By: $"{Plural.Count(use.Versions, "object version")}, such as {use.Example}"))
+            .Select(use =>
+                (Key: $"KMS key {use.Id}", By: $"{Plural.Count(use.Versions, "object version")}, such as {use.Example}")
+            )
             .Prepend((Key: $"root key {result.RootKey}", By: "the store"))
-            .Concat(result.Backups.Select(use => (use.Key, By: $"{Plural.Count(use.Snapshots.Length, "snapshot")} in {use.Target}")))
+            .Concat(
+                result.Backups.Select(use =>
+                    (use.Key, By: $"{Plural.Count(use.Snapshots.Length, "snapshot")} in {use.Target}")
+                )
+            )
             .ToLookup(need => need.Key, need => need.By, StringComparer.Ordinal);
         string[] lines =
         [
             .. needs.Select(key => $"{key.Key}: needed by {string.Join("; ", key)}"),
-            .. result.KmsKeys.Select(use => $"KMS key {use.Id}").Where(key => !needs.Contains(key)).Select(key => $"{key}: not needed"),
+            .. result
+                .KmsKeys.Select(use => $"KMS key {use.Id}")
+                .Where(key => !needs.Contains(key))
+                .Select(key => $"{key}: not needed"),
             .. result.KmsKeys.Select(use => use.FindProblem()).OfType<string>(),
             result.Searched.Length == 0
                 ? "No backups were searched. Name them with --backup."
@@ -53,11 +63,11 @@ internal sealed class KeyUsageCommand(CommandBuilder cli)
 
     private async Task<int> RunAsync(ParseResult parsed, ServerTarget server, CancellationToken cancellationToken)
     {
-        using var client = await server.ConnectAsync(TextWriter.Null, cancellationToken);
+        using var client = await server.ConnectAsync(cancellationToken);
         client.DisableTimeout();
         var (store, _) = await client.CallAsync(RootKeyRoutes.GetKeyUsage.Call(), cancellationToken);
         var named = parsed.GetValue(_backups) ?? [];
-        string[] targets = named.Length > 0 ? named : server.Options.Backup.Target is { } configured ? [configured] : [];
+        string[] targets = named.Length > 0 ? named : [.. server.Options.Backup.All.Select(entry => entry.Target!)];
         var backups = new List<SnapshotUse>();
         foreach (var name in targets)
         {
@@ -65,9 +75,12 @@ internal sealed class KeyUsageCommand(CommandBuilder cli)
             {
                 backups.AddRange(await SearchAsync(name, server.Options, cancellationToken));
             }
-            catch (Exception e) when (e is BackupTargetException or BackupCorruptException or IOException or InvalidDataException)
+            catch (Exception e)
+                when (e is BackupTargetException or BackupCorruptException or IOException or InvalidDataException)
             {
-                await cli.Errors.WriteLineAsync($"bleepstore: Failed to search the backups in {name}, which may need any key. {e.Message}");
+                await cli.Errors.WriteLineAsync(
+                    $"bleepstore: Failed to search the backups in {name}, which may need any key. {e.Message}"
+                );
                 return ExitCodes.Failure;
             }
         }
@@ -81,9 +94,18 @@ internal sealed class KeyUsageCommand(CommandBuilder cli)
         return Array.Exists(store.KmsKeys, use => use.Unreadable > 0) ? ExitCodes.Failure : ExitCodes.Success;
     }
 
-    private async Task<List<SnapshotUse>> SearchAsync(string name, BleepStoreOptions options, CancellationToken cancellationToken)
+    private async Task<List<SnapshotUse>> SearchAsync(
+        string name,
+        BleepStoreOptions options,
+        CancellationToken cancellationToken
+    )
     {
-        await using var target = BackupTargets.Open(name, () => S3Access.Read(endpointUrl: null, region: null, options.Backup.UseManagedIdentity, cli.Environment));
+        var settings = BackupTargets.SettingsOf(name, options.Backup);
+        await using var target = BackupTargets.Open(
+            name,
+            () => S3Access.Read(settings, cli.Environment),
+            settings.Password
+        );
         var repository = new BackupRepository(target);
 
         // A mistyped or unmounted target would otherwise look as if no backup needed the keys.
@@ -99,16 +121,25 @@ internal sealed class KeyUsageCommand(CommandBuilder cli)
             foreach (var chunk in manifest.Metadata.Where(chunk => !chunks.ContainsKey(chunk)))
             {
                 var needs = new KeyNeeds();
-                var rows = await repository.FindChunkAsync(chunk, cancellationToken) ?? throw new BackupCorruptException(chunk.File);
+                var rows = await repository.FindChunkAsync(chunk, cancellationToken)
+                    ?? throw new BackupCorruptException(chunk.File);
                 rows.ForEach(needs.Observe);
                 chunks[chunk] = [.. needs.KmsKeys.Keys.Select(id => $"KMS key {id}")];
             }
 
             string[] root = rootId is null ? [] : [$"root key {rootId}"];
-            found.AddRange(root.Union(manifest.Metadata.SelectMany(chunk => chunks[chunk]), StringComparer.Ordinal).Select(key => (key, manifest.Name)));
+            found.AddRange(
+                root.Union(manifest.Metadata.SelectMany(chunk => chunks[chunk]), StringComparer.Ordinal)
+                    .Select(key => (key, manifest.Name))
+            );
         }
 
-        return [.. found.GroupBy(use => use.Key, use => use.Snapshot, StringComparer.Ordinal).Select(key => new SnapshotUse(key.Key, target.Name, [.. key]))];
+        return
+        [
+            .. found
+                .GroupBy(use => use.Key, use => use.Snapshot, StringComparer.Ordinal)
+                .Select(key => new SnapshotUse(key.Key, target.Name, [.. key])),
+        ];
     }
 
     /// <summary>The JSON output of the command.</summary>

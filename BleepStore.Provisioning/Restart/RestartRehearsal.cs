@@ -244,7 +244,11 @@ internal sealed class RestartRehearsal(
         }
 
         var check = new KmsKeyCheck(Metadata, configured, TimeProvider.System);
-        if (hasOtherMaterial && !options.Server.IsReadOnly && await check.FindConflictAsync(cancellationToken) is { } conflict)
+        if (
+            hasOtherMaterial
+            && !options.Server.IsReadOnly
+            && await check.FindConflictAsync(cancellationToken) is { } conflict
+        )
         {
             _findings.Failures.Add(_step.Fail(conflict, starts: false));
         }

@@ -54,12 +54,19 @@ internal sealed class KmsKeyCheck(IMetadataStore metadata, KmsKeyRing keys, Time
     private async Task<List<Difference>> CompareAsync(CancellationToken cancellationToken)
     {
         var recorded = await _ledger.ReadAsync(cancellationToken);
-        var configured = keys.Keys.ToDictionary(key => KmsKeyRing.ResourceOf(key.Id), FingerprintOf, StringComparer.Ordinal);
+        var configured = keys.Keys.ToDictionary(
+            key => KmsKeyRing.ResourceOf(key.Id),
+            FingerprintOf,
+            StringComparer.Ordinal
+        );
         var doubtful = recorded.Keys.Union(configured.Keys, StringComparer.Ordinal).Where(IsInDoubt).ToList();
         Dictionary<string, KmsKeyUse> uses = [];
         if (doubtful.Count > 0)
         {
-            uses = await new KmsKeyUsage(metadata, keys).CountAsync(found => doubtful.TrueForAll(id => IsDecided(found.GetValueOrDefault(id))), cancellationToken);
+            uses = await new KmsKeyUsage(metadata, keys).CountAsync(
+                found => doubtful.TrueForAll(id => IsDecided(found.GetValueOrDefault(id))),
+                cancellationToken
+            );
         }
 
         return
@@ -67,16 +74,24 @@ internal sealed class KmsKeyCheck(IMetadataStore metadata, KmsKeyRing keys, Time
             .. doubtful
                 .Union(configured.Keys.Where(id => !recorded.ContainsKey(id)), StringComparer.Ordinal)
                 .Union(uses.Values.Where(use => !use.Configured).Select(use => use.Id), StringComparer.Ordinal)
-                .Select(id => new Difference(id, recorded.GetValueOrDefault(id), configured.GetValueOrDefault(id), uses.GetValueOrDefault(id))),
+                .Select(id => new Difference(
+                    id,
+                    recorded.GetValueOrDefault(id),
+                    configured.GetValueOrDefault(id),
+                    uses.GetValueOrDefault(id)
+                )),
         ];
 
         bool IsInDoubt(string id) =>
-            configured.GetValueOrDefault(id) is var fingerprint && fingerprint != KmsKeyLedger.Unknown && fingerprint != recorded.GetValueOrDefault(id);
+            configured.GetValueOrDefault(id) is var fingerprint
+            && fingerprint != KmsKeyLedger.Unknown
+            && fingerprint != recorded.GetValueOrDefault(id);
 
         static bool IsDecided(KmsKeyUse? use) => use is not null && (!use.Configured || use.Versions > use.Unreadable);
 
         // A key service keeps every material that its key has had.
-        static string FingerprintOf(KmsKey key) => key.Service is null ? RootKey.FingerprintOf(key.Material) : KmsKeyLedger.Unknown;
+        static string FingerprintOf(KmsKey key) =>
+            key.Service is null ? RootKey.FingerprintOf(key.Material) : KmsKeyLedger.Unknown;
     }
 
     private async Task<string?> FindConflictAsync(List<Difference> differences, CancellationToken cancellationToken)

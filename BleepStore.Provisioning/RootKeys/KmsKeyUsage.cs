@@ -16,7 +16,9 @@ internal sealed record KmsKeyUse(string Id, bool Configured, long Versions, long
     public string? FindProblem()
     {
         var cause = Configured ? "has other material in" : "is missing from";
-        return Unreadable == 0 ? null : $"KMS key {Id} {cause} encryption.kms.keys, so objects such as {Example} are unreadable.";
+        return Unreadable == 0
+            ? null
+            : $"KMS key {Id} {cause} encryption.kms.keys, so objects such as {Example} are unreadable.";
     }
 }
 
@@ -33,8 +35,13 @@ internal sealed class KmsKeyUsage(IMetadataStore metadata, KmsKeyRing keys)
         CancellationToken cancellationToken
     )
     {
-        var uses = keys.Keys.Select(key => KmsKeyRing.ResourceOf(key.Id))
-            .ToDictionary(id => id, id => new KmsKeyUse(id, Configured: true, 0, 0, Example: null), StringComparer.Ordinal);
+        var uses = keys
+            .Keys.Select(key => KmsKeyRing.ResourceOf(key.Id))
+            .ToDictionary(
+                id => id,
+                id => new KmsKeyUse(id, Configured: true, 0, 0, Example: null),
+                StringComparer.Ordinal
+            );
         var seen = 0L;
         await foreach (var (bucket, name, record) in ListAsync(metadata, cancellationToken))
         {
@@ -60,12 +67,16 @@ internal sealed class KmsKeyUsage(IMetadataStore metadata, KmsKeyRing keys)
     {
         await foreach (var bucket in metadata.EnumerateBucketsAsync(cancellationToken))
         {
-            await foreach (var upload in metadata.EnumerateUploadsAsync(bucket.BucketId, prefix: "", PageSize, cancellationToken))
+            await foreach (
+                var upload in metadata.EnumerateUploadsAsync(bucket.BucketId, prefix: "", PageSize, cancellationToken)
+            )
             {
                 yield return (bucket.Name, upload.Key, upload.Encryption);
             }
 
-            await foreach (var version in metadata.EnumerateVersionsAsync(bucket.BucketId, prefix: "", PageSize, cancellationToken))
+            await foreach (
+                var version in metadata.EnumerateVersionsAsync(bucket.BucketId, prefix: "", PageSize, cancellationToken)
+            )
             {
                 yield return (bucket.Name, version.Key, version.Encryption);
             }

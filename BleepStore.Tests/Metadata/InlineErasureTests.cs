@@ -27,7 +27,10 @@ public sealed class InlineErasureTests
         await using var store = new SqliteMetadataStore(options);
         var body = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat(Marker, repeats)));
         await store.ExecuteAsync(new Change(rows => rows.PutInlineBody(1, body)) { Time = default }, Token);
-        await store.ExecuteAsync(new Change(rows => rows.PutInlineBody(2, "kept"u8.ToArray())) { Time = default }, Token);
+        await store.ExecuteAsync(
+            new Change(rows => rows.PutInlineBody(2, "kept"u8.ToArray())) { Time = default },
+            Token
+        );
         HoldsMarker().ShouldBeTrue();
 
         await store.ExecuteAsync(new Change(rows => rows.DeleteInlineBody(1)) { Time = default }, Token);
@@ -40,7 +43,12 @@ public sealed class InlineErasureTests
 
         bool Holds(string name)
         {
-            using var file = File.Open(Path.Join(options.Path, name), FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
+            using var file = File.Open(
+                Path.Join(options.Path, name),
+                FileMode.Open,
+                FileAccess.Read,
+                FileShare.ReadWrite
+            );
             using var reader = new StreamReader(file, Encoding.Latin1);
             return reader.ReadToEnd().Contains(Marker, StringComparison.Ordinal);
         }

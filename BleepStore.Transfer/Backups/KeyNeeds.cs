@@ -29,7 +29,11 @@ internal sealed class KeyNeeds
 
     /// <summary>Describes each needed SSE-KMS key that the given keys cannot provide. Asks their key services.</summary>
     /// <param name="snapshot">Holds the material that key services have wrapped.</param>
-    public async Task<List<string>> ListMissingAsync(KmsKeyRing keys, BackupKeys snapshot, CancellationToken cancellationToken)
+    public async Task<List<string>> ListMissingAsync(
+        KmsKeyRing keys,
+        BackupKeys snapshot,
+        CancellationToken cancellationToken
+    )
     {
         var problems = new List<string>();
         foreach (var (name, record) in KmsKeys)
@@ -43,7 +47,12 @@ internal sealed class KeyNeeds
         return problems;
     }
 
-    private static async Task<string?> FindProblemAsync(KmsKey? key, EncryptionRecord record, BackupKeys snapshot, CancellationToken cancellationToken)
+    private static async Task<string?> FindProblemAsync(
+        KmsKey? key,
+        EncryptionRecord record,
+        BackupKeys snapshot,
+        CancellationToken cancellationToken
+    )
     {
         if (key is null)
         {
@@ -59,7 +68,12 @@ internal sealed class KeyNeeds
         {
             foreach (var wrapped in key.Service is null ? [] : snapshot.Protected.ListMaterial(key))
             {
-                if (KeyEnvelope.Opens(await key.Service!.UnwrapAsync(wrapped, snapshot.Manifest.StoreId, cancellationToken), record))
+                if (
+                    KeyEnvelope.Opens(
+                        await key.Service!.UnwrapAsync(wrapped, snapshot.Manifest.StoreId, cancellationToken),
+                        record
+                    )
+                )
                 {
                     return null;
                 }

@@ -10,11 +10,20 @@ namespace BleepStore.Transfer.Backups;
 /// <param name="saved">The root key to test, if any.</param>
 /// <param name="locate">Returns where this host has the root key with an ID, or null.</param>
 /// <param name="settingsFor">Returns the SSE-KMS keys and key services with which a snapshot would be restored.</param>
-internal sealed class SavedKeyCheck(RootKey? saved, Func<string, string?> locate, Func<SnapshotManifest, EncryptionSettings> settingsFor)
+internal sealed class SavedKeyCheck(
+    RootKey? saved,
+    Func<string, string?> locate,
+    Func<SnapshotManifest, EncryptionSettings> settingsFor
+)
 {
     /// <summary>Adds a note for each root key. Skips damaged snapshots, which the verification reports.</summary>
     /// <exception cref="BackupTargetException">A needed key is missing, or the saved key is not that of the latest snapshot.</exception>
-    public async Task RunAsync(BackupRepository repository, BackupVerification verification, CheckRun progress, CancellationToken cancellationToken)
+    public async Task RunAsync(
+        BackupRepository repository,
+        BackupVerification verification,
+        CheckRun progress,
+        CancellationToken cancellationToken
+    )
     {
         var newestFirst = new List<BackupKeys>();
         await foreach (var manifest in repository.ReadManifestsAsync(cancellationToken))
@@ -30,15 +39,24 @@ internal sealed class SavedKeyCheck(RootKey? saved, Func<string, string?> locate
         var problems = new List<string>();
         foreach (var group in newestFirst.GroupBy(keys => (keys.LocalRootKeyId, keys.Protected.Root?.Service)))
         {
-            var isSealed = group.Key.LocalRootKeyId is { } id && await carried.ListSealsAsync(id, cancellationToken) is not [];
+            var isSealed =
+                group.Key.LocalRootKeyId is { } id && await carried.ListSealsAsync(id, cancellationToken) is not [];
             progress.AddLimitation(Describe([.. group], isSealed));
 
             // The manual tells the operator to keep the retired keys of earlier snapshots elsewhere.
             var isNeeded = verification.LatestNeedsRootKey == true && ReferenceEquals(group.First(), newestFirst[0]);
             var isCarried = isSealed || group.Any(keys => keys.Manifest.RootKey is not null);
-            if (isNeeded && !isCarried && saved is null && group.Key.LocalRootKeyId is { } lacked && locate(lacked) is null)
+            if (
+                isNeeded
+                && !isCarried
+                && saved is null
+                && group.Key.LocalRootKeyId is { } lacked
+                && locate(lacked) is null
+            )
             {
-                problems.Add($"Objects need root key {lacked}, which neither the target nor this configuration has. Pass it with --root-key FILE.");
+                problems.Add(
+                    $"Objects need root key {lacked}, which neither the target nor this configuration has. Pass it with --root-key FILE."
+                );
             }
         }
 
@@ -65,7 +83,11 @@ internal sealed class SavedKeyCheck(RootKey? saved, Func<string, string?> locate
     }
 
     // Each wrapped key is tested, because the service may have retired the version of its own key that wrapped an older one.
-    private static async Task<List<string>> ListServiceFailuresAsync(List<BackupKeys> newestFirst, KeyProtector? service, CancellationToken cancellationToken)
+    private static async Task<List<string>> ListServiceFailuresAsync(
+        List<BackupKeys> newestFirst,
+        KeyProtector? service,
+        CancellationToken cancellationToken
+    )
     {
         var failures = new List<string>();
         var wrapped = newestFirst.Where(keys => service is not null && keys.Protected.Root is not null);

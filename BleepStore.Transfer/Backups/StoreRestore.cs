@@ -182,7 +182,12 @@ internal sealed class StoreRestore(
 
         foreach (var id in needs.KmsKeys.Keys)
         {
-            await new KmsKeyLedger(metadata, time).UpdateAsync(id, expected: null, KmsKeyLedger.Unknown, cancellationToken);
+            await new KmsKeyLedger(metadata, time).UpdateAsync(
+                id,
+                expected: null,
+                KmsKeyLedger.Unknown,
+                cancellationToken
+            );
         }
 
         // The restored store has other disks than the snapshot's pool.

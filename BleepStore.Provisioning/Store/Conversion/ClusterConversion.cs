@@ -202,10 +202,21 @@ internal sealed class ClusterConversion : IAsyncDisposable
         }
 
         var recorded = await CloneGuard.FindRecordedHomeAsync(_store, cancellationToken);
-        var home = await StoreHome.FindAsync(_store, StoreHome.AsRecorded(predecessor, recorded), recorded, cancellationToken);
+        var home = await StoreHome.FindAsync(
+            _store,
+            StoreHome.AsRecorded(predecessor, recorded),
+            recorded,
+            cancellationToken
+        );
         if (await ConversionOrigin.FindAsync(_store, home, _database, cancellationToken) is { } origin)
         {
-            await ConversionOrigin.ClaimAsync(origin, store.Metadata, store.Ownership.Clones.Home, now, cancellationToken);
+            await ConversionOrigin.ClaimAsync(
+                origin,
+                store.Metadata,
+                store.Ownership.Clones.Home,
+                now,
+                cancellationToken
+            );
         }
     }
 

@@ -1,6 +1,5 @@
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
-using BleepStore.Metadata.Records;
 using BleepStore.S3.Rules.Clones;
 using BleepStore.S3.Rules.Replication;
 using BleepStore.Transfer.Backups;

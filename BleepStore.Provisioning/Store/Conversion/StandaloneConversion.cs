@@ -46,7 +46,12 @@ internal static class StandaloneConversion
             // A tier's first check replaces its ownership token, which must not happen during the copy.
             await Task.WhenAll(store.Tiers.All.Select(tier => tier.CheckAsync(cancellationToken)));
             predecessor = store.Ownership.Settings.Database;
-            origin = await ConversionOrigin.FindAsync(store.Metadata, store.Ownership.Clones.Home, databasePath: null, cancellationToken);
+            origin = await ConversionOrigin.FindAsync(
+                store.Metadata,
+                store.Ownership.Clones.Home,
+                databasePath: null,
+                cancellationToken
+            );
             await WriteDatabaseAsync(store, options.AsStandalone(), cluster, environment, cancellationToken);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or RootKeyException)
@@ -54,11 +59,27 @@ internal static class StandaloneConversion
             throw new CommandException(ExitCodes.StoreUnavailable, $"Cannot convert the cluster. {e.Message}", e);
         }
 
-        var (ownership, _) = await StoreOpener.ClaimAsync(options.AsStandalone(), acceptEmptyStorage: false, environment, cancellationToken);
+        var (ownership, _) = await StoreOpener.ClaimAsync(
+            options.AsStandalone(),
+            acceptEmptyStorage: false,
+            environment,
+            cancellationToken
+        );
         if (origin is not null)
         {
-            await using var metadata = await MetadataStoreFactory.OpenAsync(options.AsStandalone().Metadata, environment, isReadOnly: false, cancellationToken);
-            await ConversionOrigin.ClaimAsync(origin, metadata, ownership.Clones.Home, environment.Time.GetUtcNow(), cancellationToken);
+            await using var metadata = await MetadataStoreFactory.OpenAsync(
+                options.AsStandalone().Metadata,
+                environment,
+                isReadOnly: false,
+                cancellationToken
+            );
+            await ConversionOrigin.ClaimAsync(
+                origin,
+                metadata,
+                ownership.Clones.Home,
+                environment.Time.GetUtcNow(),
+                cancellationToken
+            );
         }
 
         await HandOverTiersAsync(options.AsStandalone(), predecessor, environment, cancellationToken);

@@ -56,7 +56,12 @@ internal sealed class PlaintextKeys(BleepStoreOptions options, HostEnvironmentVa
         var standard = (options with { Encryption = options.Encryption with { RootKeyFile = null } }).RootKeyPath;
         foreach (
             var path in store.Metadata.IsDurable
-                ? new[] { Path.GetFullPath(options.RootKeyPath), standard, Path.GetFullPath(RootKeyFile.Follow(options.RootKeyPath)) }.Distinct(StringComparer.Ordinal)
+                ? new[]
+                {
+                    Path.GetFullPath(options.RootKeyPath),
+                    standard,
+                    Path.GetFullPath(RootKeyFile.Follow(options.RootKeyPath)),
+                }.Distinct(StringComparer.Ordinal)
                 : []
         )
         {

@@ -21,7 +21,12 @@ namespace BleepStore.Provisioning.Store.Restore;
 /// </summary>
 /// <param name="host">The configuration, of which only the keys and the reserve of free space are used.</param>
 /// <param name="rootKey">Null if the snapshot has no secrets. It is never written to the disk.</param>
-internal sealed class RestoreRehearsal(BackupRepository repository, SnapshotSurvey survey, BleepStoreOptions host, RootKey? rootKey)
+internal sealed class RestoreRehearsal(
+    BackupRepository repository,
+    SnapshotSurvey survey,
+    BleepStoreOptions host,
+    RootKey? rootKey
+)
 {
     private readonly EncryptionSettings _encryption = host.Encryption.ToSettings();
     private readonly TimeProvider _time = TimeProvider.System;
@@ -31,10 +36,16 @@ internal sealed class RestoreRehearsal(BackupRepository repository, SnapshotSurv
     /// <exception cref="IOException">Space or a key is missing, or the folder cannot be removed.</exception>
     public async Task RunAsync(string directory, CheckRun run, CancellationToken cancellationToken)
     {
-        var folder = Path.Join(Path.GetFullPath(directory), $"bleepstore-test-{RandomNumberGenerator.GetHexString(16, lowercase: true)}");
+        var folder = Path.Join(
+            Path.GetFullPath(directory),
+            $"bleepstore-test-{RandomNumberGenerator.GetHexString(16, lowercase: true)}"
+        );
         _ = OperatingSystem.IsWindows()
             ? Directory.CreateDirectory(folder)
-            : Directory.CreateDirectory(folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            : Directory.CreateDirectory(
+                folder,
+                UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
+            );
         try
         {
             await RestoreAndReadAsync(folder, run, cancellationToken);
@@ -55,7 +66,9 @@ internal sealed class RestoreRehearsal(BackupRepository repository, SnapshotSurv
     private async Task RestoreAndReadAsync(string folder, CheckRun run, CancellationToken cancellationToken)
     {
         var manifest = survey.Manifest;
-        var options = ConfigurationLoader.Load(new Dictionary<string, SourcedValue> { ["data"] = new(folder, "backup test") });
+        var options = ConfigurationLoader.Load(
+            new Dictionary<string, SourcedValue> { ["data"] = new(folder, "backup test") }
+        );
         await using var store = await RestoreTarget.OpenAsync(
             options,
             new HostEnvironmentValues { Variables = new Dictionary<string, string>(), MetadataReserveBytes = 0 },
@@ -72,7 +85,11 @@ internal sealed class RestoreRehearsal(BackupRepository repository, SnapshotSurv
             );
         }
 
-        await new StoreRestore(repository, store.Metadata, store.Storage, StorageTiers.None, _time).RunAsync(manifest, run, cancellationToken);
+        await new StoreRestore(repository, store.Metadata, store.Storage, StorageTiers.None, _time).RunAsync(
+            manifest,
+            run,
+            cancellationToken
+        );
 
         // Reading would only report the same objects again.
         if (run.GetTotals().Damaged > 0)
@@ -86,7 +103,13 @@ internal sealed class RestoreRehearsal(BackupRepository repository, SnapshotSurv
             new KmsKeyCache(store.Metadata, _encryption, _time),
             _encryption
         );
-        var scrubber = new Scrubber(store.Metadata, new ObjectReader(store.Metadata, store.Storage, keys), new ReaderRegistry(), _time, pool: null);
+        var scrubber = new Scrubber(
+            store.Metadata,
+            new ObjectReader(store.Metadata, store.Storage, keys),
+            new ReaderRegistry(),
+            _time,
+            pool: null
+        );
         await scrubber.RunAsync(new ScrubSettings(WithChecksums: true), run, static _ => { }, cancellationToken);
     }
 }

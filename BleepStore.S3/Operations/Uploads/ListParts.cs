@@ -100,7 +100,11 @@ internal sealed class ListParts(
                     writer.Element("LastModified", part.LastModified);
                     writer.ETag(part.ETag);
                     writer.Element("Size", part.Size);
-                    if (showsChecksums && upload.ChecksumAlgorithm != 0 && part.Unseal(dataKey).Checksum is { } checksum)
+                    if (
+                        showsChecksums
+                        && upload.ChecksumAlgorithm != 0
+                        && part.Unseal(dataKey).Checksum is { } checksum
+                    )
                     {
                         writer.Element(
                             "Checksum" + ((ChecksumAlgorithm)checksum.Algorithm).Info().Name,

@@ -10,7 +10,12 @@ namespace BleepStore.S3.Rules.Encryption;
 /// <summary>
 /// Selects the encryption mode and key from request headers, bucket defaults and stored records. Completes synchronously when no encryption applies.
 /// </summary>
-internal sealed class EncryptionRules(ObjectKeys keys, IKmsPermissions permissions, EncryptionSettings settings, IMetadataStore metadata)
+internal sealed class EncryptionRules(
+    ObjectKeys keys,
+    IKmsPermissions permissions,
+    EncryptionSettings settings,
+    IMetadataStore metadata
+)
 {
     private static readonly EncryptionRequest SseS3Request = new(EncryptionMode.SseS3);
 
@@ -187,18 +192,33 @@ internal sealed class EncryptionRules(ObjectKeys keys, IKmsPermissions permissio
         }
 
         // The checksums of the parts are sealed, so comparing them with that of the object takes the key too.
-        var hasChecksum = upload.ChecksumAlgorithm != 0 || ChecksumAlgorithms.HeaderNames.Any(name => request.Header(name) is not null);
+        var hasChecksum =
+            upload.ChecksumAlgorithm != 0
+            || ChecksumAlgorithms.HeaderNames.Any(name => request.Header(name) is not null);
         return hasChecksum && upload.Encryption is { Mode: EncryptionMode.SseC } ? throw KeyMissing() : null;
     }
 
     /// <summary>Returns the record to store, which has <see cref="SealedChecksums"/> if it uses SSE-C.</summary>
-    public async ValueTask<ObjectRecord> SealAsync(ObjectRecord record, DataKey? key, CancellationToken cancellationToken) =>
-        key is not null && await SealsAsync(record.Encryption, cancellationToken) ? record with { Checksum = record.Checksum.Seal(key) } : record;
+    public async ValueTask<ObjectRecord> SealAsync(
+        ObjectRecord record,
+        DataKey? key,
+        CancellationToken cancellationToken
+    ) =>
+        key is not null && await SealsAsync(record.Encryption, cancellationToken)
+            ? record with
+            {
+                Checksum = record.Checksum.Seal(key),
+            }
+            : record;
 
     /// <inheritdoc cref="SealAsync(ObjectRecord, DataKey?, CancellationToken)"/>
     public async ValueTask<PartRecord> SealAsync(PartRecord part, DataKey? key, CancellationToken cancellationToken) =>
         key is not null && await SealsAsync(part.Encryption, cancellationToken)
-            ? part with { Checksum = part.Checksum.Seal(key), WholeChecksum = part.WholeChecksum.Seal(key) }
+            ? part with
+            {
+                Checksum = part.Checksum.Seal(key),
+                WholeChecksum = part.WholeChecksum.Seal(key),
+            }
             : part;
 
     /// <summary>

@@ -33,7 +33,12 @@ internal sealed class KmsKeyLedger(IMetadataStore metadata, TimeProvider time)
     }
 
     /// <summary>Compares and swaps a key's fingerprint. Null stands for no entry.</summary>
-    public async Task<bool> UpdateAsync(string id, string? expected, string? fingerprint, CancellationToken cancellationToken)
+    public async Task<bool> UpdateAsync(
+        string id,
+        string? expected,
+        string? fingerprint,
+        CancellationToken cancellationToken
+    )
     {
         var update = new UpdateProperty
         {

@@ -46,9 +46,7 @@ public sealed class ProductionWalkthroughTests
     public Task A_lost_host_is_back_after_five_commands_with_or_without_its_drives()
     {
         const string page = "operate/lost-host.md";
-        var production = Guide
-            .ReadScript("deploy/production.md")
-            .Split("bleepstore backup test ")[0];
+        var production = Guide.ReadScript("deploy/production.md").Split("bleepstore backup test ")[0];
         var steps = Guide.ReadScript(page).Split('\n', StringSplitOptions.RemoveEmptyEntries)[1..];
         var fromDrives = Array.FindAll(steps, step => !step.Contains("bleepstore restore ", StringComparison.Ordinal));
         var fromBackup = Array.FindAll(steps, step => !step.Contains("restore-metadata", StringComparison.Ordinal));

@@ -20,7 +20,10 @@ public sealed class KmsKeyLedgerTests : RestoreScenario
         await StartAsync(Original, seed: 1);
         await StartAsync(Original, seed: 2);
         (await KeySteps.TryPutAsync(Original.Server.Client, Name)).ShouldBe(KeySteps.Ok);
-        var ledger = new KmsKeyLedger(Original.Server.Services.GetRequiredService<IMetadataStore>(), TimeProvider.System);
+        var ledger = new KmsKeyLedger(
+            Original.Server.Services.GetRequiredService<IMetadataStore>(),
+            TimeProvider.System
+        );
         var (id, fingerprint) = (await ledger.ReadAsync(Token)).ShouldHaveSingleItem();
         await ledger.UpdateAsync(id, fingerprint, hasLedger ? fingerprint : null, Token);
 
@@ -42,7 +45,9 @@ public sealed class KmsKeyLedgerTests : RestoreScenario
         (await ExpectAsync(Original, ExitCodes.Failure, "status")).ShouldContain("KMS key payroll is missing");
         await ExpectAsync(Original, ExitCodes.Failure, "key", "usage");
         await Original.DeleteAsync(Name);
-        (await Original.RunSuccessfullyAsync("key", "usage", "--backup", Target)).ShouldContain("payroll: needed by 1 snapshot");
+        (await Original.RunSuccessfullyAsync("key", "usage", "--backup", Target)).ShouldContain(
+            "payroll: needed by 1 snapshot"
+        );
         (await Original.RunAsync("status")).Output.ShouldNotContain("payroll");
         await StartAsync(Original, seed: 1);
         (await Original.RunSuccessfullyAsync("key", "usage")).ShouldContain("payroll: not needed");
@@ -87,7 +92,9 @@ public sealed class KmsKeyLedgerTests : RestoreScenario
         if (seed is not null)
         {
             store.Settings["encryption.kms.keys.0.id"] = "payroll";
-            store.Settings["encryption.kms.keys.0.material"] = Convert.ToBase64String(SeededBytes.Create(32, seed.Value));
+            store.Settings["encryption.kms.keys.0.material"] = Convert.ToBase64String(
+                SeededBytes.Create(32, seed.Value)
+            );
         }
     }
 

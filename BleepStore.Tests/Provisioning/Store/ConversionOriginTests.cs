@@ -32,7 +32,9 @@ public sealed class ConversionOriginTests : RestoreScenario
     private static async Task<CopyOrigin?> FindAsync(TestDeployment store, string? actualHome = null)
     {
         await store.StopAsync();
-        await using var metadata = new SqliteMetadataStore(new SqliteMetadataOptions { Path = store.Home, IsReadOnly = true });
+        await using var metadata = new SqliteMetadataStore(
+            new SqliteMetadataOptions { Path = store.Home, IsReadOnly = true }
+        );
         var home = actualHome ?? await CloneGuard.FindRecordedHomeAsync(metadata, Token);
         return await ConversionOrigin.FindAsync(metadata, new ReplicationHome(home!), store.Database, Token);
     }

@@ -24,14 +24,23 @@ public sealed class SealedChecksumTests
     [InlineData("parts")]
     public async Task The_metadata_lacks_the_checksum_that_a_read_returns(string write)
     {
-        await using var server = await TestServer.StartAsync(options => options.Set("encryption.allow_customer_keys_over_http", "true"));
+        await using var server = await TestServer.StartAsync(options =>
+            options.Set("encryption.allow_customer_keys_over_http", "true")
+        );
         var client = server.Client;
         await client.PutBucketAsync(Bucket, Token);
         await (write == "parts" ? UploadAsync(client) : PutAsync(client, isCopied: write == "copy"));
         var expected = write == "parts" ? SHA256.HashData(Digest) : Digest;
 
         var head = await client.GetObjectMetadataAsync(
-            new() { BucketName = Bucket, Key = "pin", ChecksumMode = ChecksumMode.ENABLED, ServerSideEncryptionCustomerMethod = Method, ServerSideEncryptionCustomerProvidedKey = Key },
+            new()
+            {
+                BucketName = Bucket,
+                Key = "pin",
+                ChecksumMode = ChecksumMode.ENABLED,
+                ServerSideEncryptionCustomerMethod = Method,
+                ServerSideEncryptionCustomerProvidedKey = Key,
+            },
             Token
         );
 
@@ -49,13 +58,31 @@ public sealed class SealedChecksumTests
     private static async Task PutAsync(IAmazonS3 client, bool isCopied)
     {
         await client.PutObjectAsync(
-            new() { BucketName = Bucket, Key = isCopied ? "source" : "pin", ContentBody = "4711", ChecksumAlgorithm = ChecksumAlgorithm.SHA256, ServerSideEncryptionCustomerMethod = Method, ServerSideEncryptionCustomerProvidedKey = Key },
+            new()
+            {
+                BucketName = Bucket,
+                Key = isCopied ? "source" : "pin",
+                ContentBody = "4711",
+                ChecksumAlgorithm = ChecksumAlgorithm.SHA256,
+                ServerSideEncryptionCustomerMethod = Method,
+                ServerSideEncryptionCustomerProvidedKey = Key,
+            },
             Token
         );
         if (isCopied)
         {
             await client.CopyObjectAsync(
-                new() { SourceBucket = Bucket, SourceKey = "source", DestinationBucket = Bucket, DestinationKey = "pin", CopySourceServerSideEncryptionCustomerMethod = Method, CopySourceServerSideEncryptionCustomerProvidedKey = Key, ServerSideEncryptionCustomerMethod = Method, ServerSideEncryptionCustomerProvidedKey = Key },
+                new()
+                {
+                    SourceBucket = Bucket,
+                    SourceKey = "source",
+                    DestinationBucket = Bucket,
+                    DestinationKey = "pin",
+                    CopySourceServerSideEncryptionCustomerMethod = Method,
+                    CopySourceServerSideEncryptionCustomerProvidedKey = Key,
+                    ServerSideEncryptionCustomerMethod = Method,
+                    ServerSideEncryptionCustomerProvidedKey = Key,
+                },
                 Token
             );
         }
@@ -64,20 +91,40 @@ public sealed class SealedChecksumTests
     private static async Task UploadAsync(IAmazonS3 client)
     {
         var upload = await client.InitiateMultipartUploadAsync(
-            new() { BucketName = Bucket, Key = "pin", ChecksumAlgorithm = ChecksumAlgorithm.SHA256, ServerSideEncryptionCustomerMethod = Method, ServerSideEncryptionCustomerProvidedKey = Key },
+            new()
+            {
+                BucketName = Bucket,
+                Key = "pin",
+                ChecksumAlgorithm = ChecksumAlgorithm.SHA256,
+                ServerSideEncryptionCustomerMethod = Method,
+                ServerSideEncryptionCustomerProvidedKey = Key,
+            },
             Token
         );
         using var content = new MemoryStream("4711"u8.ToArray());
         var part = await client.UploadPartAsync(
-            new() { BucketName = Bucket, Key = "pin", UploadId = upload.UploadId, PartNumber = 1, InputStream = content, ChecksumAlgorithm = ChecksumAlgorithm.SHA256, ServerSideEncryptionCustomerMethod = Method, ServerSideEncryptionCustomerProvidedKey = Key },
+            new()
+            {
+                BucketName = Bucket,
+                Key = "pin",
+                UploadId = upload.UploadId,
+                PartNumber = 1,
+                InputStream = content,
+                ChecksumAlgorithm = ChecksumAlgorithm.SHA256,
+                ServerSideEncryptionCustomerMethod = Method,
+                ServerSideEncryptionCustomerProvidedKey = Key,
+            },
             Token
         );
         await client.CompleteMultipartUploadAsync(
             new()
             {
-                BucketName = Bucket, Key = "pin", UploadId = upload.UploadId,
+                BucketName = Bucket,
+                Key = "pin",
+                UploadId = upload.UploadId,
                 PartETags = [new PartETag(1, part.ETag) { ChecksumSHA256 = part.ChecksumSHA256 }],
-                SSECustomerAlgorithm = "AES256", SSECustomerKey = Key,
+                SSECustomerAlgorithm = "AES256",
+                SSECustomerKey = Key,
                 SSECustomerKeyMD5 = TestEncryption.Md5Of(1),
             },
             Token

@@ -34,7 +34,11 @@ public sealed class RehearsalTests : RestoreScenario
     public async Task Damage_fails_the_test_and_names_the_object()
     {
         await BackUpObjectsAsync("--with-root-key");
-        File.Delete(Directory.GetFiles(Path.Join(Target, "packs"), "*", SearchOption.AllDirectories).MaxBy(file => new FileInfo(file).Length)!);
+        File.Delete(
+            Directory
+                .GetFiles(Path.Join(Target, "packs"), "*", SearchOption.AllDirectories)
+                .MaxBy(file => new FileInfo(file).Length)!
+        );
 
         (await ExpectAsync(AddHost("new"), ExitCodes.DamageFound, Test)).ShouldContain("files/secret");
 

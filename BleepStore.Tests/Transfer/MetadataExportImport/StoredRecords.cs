@@ -151,7 +151,12 @@ internal static class StoredRecords
             "GatewayHold Property"
         ),
         new("partial-restore", All, ""),
-        new("kms-keys/", StoreMoves.Export | StoreMoves.Conversion, "A restore records the keys that its objects need.", "KmsKeyLedger PropertyOf"),
+        new(
+            "kms-keys/",
+            StoreMoves.Export | StoreMoves.Conversion,
+            "A restore records the keys that its objects need.",
+            "KmsKeyLedger PropertyOf"
+        ),
         new("restored_rows", StoreMoves.None, "It exists only during a restore.", "RestoreCommands PositionProperty"),
         new("origin", StoreMoves.None, "Each copy records its own.", "CopyOrigin Property"),
         new("place", StoreMoves.None, "It describes the directory of the home.", "StoreHome PlaceProperty"),
