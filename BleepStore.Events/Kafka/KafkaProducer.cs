@@ -15,6 +15,7 @@ internal sealed class KafkaProducer : IAsyncDisposable
 
     public KafkaProducer(ProducerConfig config, SinkTls tls)
     {
+        KafkaTokenTrust.Apply(config, tls);
         _tls = tls;
         _tlsFingerprint = tls.ReadFingerprint();
         _timeout =

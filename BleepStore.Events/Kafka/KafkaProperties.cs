@@ -111,9 +111,36 @@ internal static class KafkaProperties
 
     private static SinkSettingError? ValidateWithClient(ProducerConfig config)
     {
+        // Kerberos is librdkafka's default mechanism.
+        var usesKerberos =
+            config.Get("security.protocol").StartsWith("sasl", StringComparison.OrdinalIgnoreCase)
+            && config.Get("sasl.mechanism") is null or "GSSAPI";
+
         // Clear the broker addresses and turn off SASL, so that the Kafka client validates the properties without connecting.
         config.BootstrapServers = null;
         config.SecurityProtocol = SecurityProtocol.Plaintext;
+        if (FindClientError(config) is { } error)
+        {
+            return new("properties", $"must be valid librdkafka properties. {error}");
+        }
+
+        if (!usesKerberos)
+        {
+            return null;
+        }
+
+        // The client rejects a feature that it was built without.
+        config.Set("builtin.features", "sasl_gssapi");
+        return FindClientError(config) is null
+            ? null
+            : new(
+                "properties",
+                "cannot use Kerberos (GSSAPI), which this librdkafka lacks. Set username and password, or set sasl.mechanism to OAUTHBEARER."
+            );
+    }
+
+    private static string? FindClientError(ProducerConfig config)
+    {
         try
         {
             NativeLibraries.Register();
@@ -123,7 +150,7 @@ internal static class KafkaProperties
         catch (Exception e)
             when (e is InvalidOperationException or ArgumentException or KafkaException or DllNotFoundException)
         {
-            return new("properties", $"must be valid librdkafka properties. {e.Message}");
+            return e.Message;
         }
     }
 

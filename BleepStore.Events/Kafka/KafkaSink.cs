@@ -62,7 +62,7 @@ internal sealed class KafkaSink : IConnectedSink
         catch (ProduceException<string, byte[]> e) when (IsMessageSpecific(e.Error.Code))
         {
             producer?.ForgetTopic(topic);
-            throw SinkConventions.Rejected(_broker, e.Error.Reason, e);
+            throw SinkConventions.Rejected(_broker, KafkaReason.Describe(e.Error, topic), e);
         }
         catch (Exception e) when (e is KafkaException or TimeoutException or ObjectDisposedException)
         {
@@ -78,7 +78,7 @@ internal sealed class KafkaSink : IConnectedSink
             }
 
             var cause =
-                error is null || isTimeout ? producer?.LastError?.Reason ?? SinkConventions.CauseOf(e) : error.Reason;
+                error is null || isTimeout ? producer?.LastError?.Reason ?? SinkConventions.CauseOf(e) : KafkaReason.Describe(error, topic);
             throw SinkConventions.Unavailable(_broker, KafkaReason.WithoutTiming(cause), e);
         }
     }

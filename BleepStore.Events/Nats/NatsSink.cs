@@ -77,12 +77,20 @@ internal sealed class NatsSink : IConnectedSink
         catch (Exception e) when (e is NatsException or OperationCanceledException or ObjectDisposedException)
         {
             cancellationToken.ThrowIfCancellationRequested();
+            var mayBeLeftOut = e is NatsNoRespondersException or NatsJSPublishNoResponseException;
+            if (mayBeLeftOut && await session!.IsLeftOutAsync(_stream, subject, cancellationToken))
+            {
+                throw SinkConventions.Rejected(_broker, $"no stream captures the subject {subject}", e);
+            }
+
             if (session is not null && e is not NatsJSApiException)
             {
                 _connection.Discard(session);
             }
 
-            throw Unavailable(e, session);
+            throw mayBeLeftOut && session!.Violation is null
+                ? SinkConventions.Unavailable(_broker, $"JetStream is disabled, or no available stream captures the subject {subject}", e)
+                : Unavailable(e, session);
         }
     }
 
@@ -97,30 +105,36 @@ internal sealed class NatsSink : IConnectedSink
     private async Task<NatsSession> ConnectAsync(CancellationToken cancellationToken)
     {
 #pragma warning disable CA2000 // The session takes ownership.
-        var connection = new NatsConnection(_options);
+        var session = new NatsSession(new NatsConnection(_options));
 #pragma warning restore CA2000
         try
         {
-            await connection.ConnectAsync().AsTask().WaitAsync(cancellationToken);
-            await _stream.ApplyAsync(new NatsJSContext(connection), cancellationToken);
-            return new NatsSession(connection);
+            await session.OpenAsync(_stream, cancellationToken);
+            return session;
+        }
+        catch (OperationCanceledException) when (session.Violation is { } violation)
+        {
+            await session.DisposeAsync();
+            throw new InvalidOperationException(DescribeViolation(violation));
         }
         catch
         {
-            await connection.DisposeAsync();
+            await session.DisposeAsync();
             throw;
         }
     }
+
+    private static string DescribeViolation(string violation) => $"this user lacks a permission ({violation})";
 
     // If a connection fails before the NATS server responds, the NATS client logs the cause but omits it from the exception.
     private static string Describe(Exception exception, NatsSession? session) =>
         exception switch
         {
+            _ when session?.Violation is { } violation => DescribeViolation(violation),
             OperationCanceledException => session is { IsOpen: false }
                 ? "the connection was lost"
                 : "the request timed out",
-            NatsNoRespondersException or NatsJSPublishNoResponseException =>
-                "JetStream is disabled or no stream matches the subject",
+            NatsNoRespondersException => "JetStream is disabled",
             NatsException { InnerException: null } when session is null => "the connection failed",
             _ => SinkConventions.CauseOf(exception),
         };

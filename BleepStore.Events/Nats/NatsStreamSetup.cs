@@ -11,27 +11,34 @@ internal sealed class NatsStreamSetup(SinkSettings settings)
 {
     private static readonly string[] StreamSettings = ["replicas", "max_age", "max_bytes", "max_messages", "discard"];
 
+    private string Subjects => settings.Get("subject_prefix") + ".>";
+
+    /// <summary>Returns a setting that must be applied to the stream, or null if any stream will do.</summary>
+    public string? FindConfigured() => Array.Find(StreamSettings, setting => settings[setting] is not null);
+
+    /// <summary>Returns true if a stream captures some of the sink's subjects, but none captures the given one.</summary>
+    public async Task<bool> LeavesOutAsync(NatsJSContext streams, string subject, CancellationToken cancellationToken) =>
+        await FindStreamAsync(streams, Subjects, cancellationToken) is not null
+        && await FindStreamAsync(streams, subject, cancellationToken) is null;
+
     public async Task ApplyAsync(NatsJSContext streams, CancellationToken cancellationToken)
     {
         var name = settings.Get("stream");
-        var subjects = settings.Get("subject_prefix") + ".>";
-        await using var existing = streams
-            .ListStreamNamesAsync(subjects, cancellationToken)
-            .GetAsyncEnumerator(cancellationToken);
-        if (!await existing.MoveNextAsync())
+        var existing = await FindStreamAsync(streams, Subjects, cancellationToken);
+        if (existing is null)
         {
             await streams.CreateStreamAsync(
-                Configure(new StreamConfig(name, [subjects]) { Storage = StreamConfigStorage.File }),
+                Configure(new StreamConfig(name, [Subjects]) { Storage = StreamConfigStorage.File }),
                 cancellationToken
             );
         }
-        else if (Array.Find(StreamSettings, setting => settings[setting] is not null) is { } configured)
+        else if (FindConfigured() is { } configured)
         {
-            if (existing.Current != name)
+            if (existing != name)
             {
                 throw new InvalidOperationException(
-                    $"the stream {existing.Current} already captures the subjects {subjects}; "
-                        + $"either change the 'stream' setting to {existing.Current} or remove the '{configured}' setting"
+                    $"the stream {existing} already captures the subjects {Subjects}; "
+                        + $"either change the 'stream' setting to {existing} or remove the '{configured}' setting"
                 );
             }
 
@@ -42,6 +49,9 @@ internal sealed class NatsStreamSetup(SinkSettings settings)
             }
         }
     }
+
+    private static ValueTask<string?> FindStreamAsync(NatsJSContext streams, string subjects, CancellationToken cancellationToken) =>
+        streams.ListStreamNamesAsync(subjects, cancellationToken).FirstOrDefaultAsync(cancellationToken);
 
     private StreamConfig Configure(StreamConfig stream)
     {

@@ -45,6 +45,49 @@ internal sealed class RabbitMqChannel : IAsyncDisposable
         CancellationToken cancellationToken
     )
     {
+        try
+        {
+            return await OpenOnceAsync(hosts, topology, cancellationToken);
+        }
+        catch (OperationInterruptedException e) when (!topology.IsDurable && RejectsTransientQueue(e))
+        {
+            // The first attempt has declared the exchange, so only the queue becomes durable.
+            return await OpenOnceAsync(hosts, topology with { IsDurable = true }, cancellationToken);
+        }
+    }
+
+    /// <summary>Binds the queue to a routing key if the exchange is direct, because a direct exchange has no wildcard that matches every event.</summary>
+    public Task BindAsync(string route, CancellationToken cancellationToken) =>
+        _topology is { Type: ExchangeType.Direct, Queue: { } queue }
+            ? _boundRoutes
+                .RunAsync(route, async () =>
+                {
+                    // A failed binding closes its channel, so it must not use the channel that publishes.
+                    await using var channel = await _connection.CreateChannelAsync(
+                        cancellationToken: CancellationToken.None
+                    );
+                    await BindExistingQueueAsync(channel, _topology.Exchange, queue, route, CancellationToken.None);
+                })
+                .WaitAsync(cancellationToken)
+            : Task.CompletedTask;
+
+    public async ValueTask DisposeAsync()
+    {
+        // Close the connection first, because closing a broken channel can hang.
+        await using var channel = Channel;
+        await _connection.DisposeAsync();
+    }
+
+    // RabbitMQ 4.3 closes a connection that declares a queue that is neither durable nor exclusive.
+    private static bool RejectsTransientQueue(OperationInterruptedException exception) =>
+        exception.ShutdownReason?.ReplyText.Contains("transient_nonexcl_queues", StringComparison.Ordinal) == true;
+
+    private static async Task<RabbitMqChannel> OpenOnceAsync(
+        RabbitMqHosts hosts,
+        RabbitMqTopology topology,
+        CancellationToken cancellationToken
+    )
+    {
         var (exchange, type, queue, isDurable) = topology;
         var connection = await hosts.ConnectAsync(cancellationToken);
         try
@@ -95,28 +138,6 @@ internal sealed class RabbitMqChannel : IAsyncDisposable
             await connection.DisposeAsync();
             throw;
         }
-    }
-
-    /// <summary>Binds the queue to a routing key if the exchange is direct, because a direct exchange has no wildcard that matches every event.</summary>
-    public Task BindAsync(string route, CancellationToken cancellationToken) =>
-        _topology is { Type: ExchangeType.Direct, Queue: { } queue }
-            ? _boundRoutes
-                .RunAsync(route, async () =>
-                {
-                    // A failed binding closes its channel, so it must not use the channel that publishes.
-                    await using var channel = await _connection.CreateChannelAsync(
-                        cancellationToken: CancellationToken.None
-                    );
-                    await BindExistingQueueAsync(channel, _topology.Exchange, queue, route, CancellationToken.None);
-                })
-                .WaitAsync(cancellationToken)
-            : Task.CompletedTask;
-
-    public async ValueTask DisposeAsync()
-    {
-        // Close the connection first, because closing a broken channel can hang.
-        await using var channel = Channel;
-        await _connection.DisposeAsync();
     }
 
     private static async Task BindExistingQueueAsync(

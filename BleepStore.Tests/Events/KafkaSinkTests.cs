@@ -62,17 +62,19 @@ public sealed class KafkaSinkTests(SharedBrokers brokers) : EventSinkContract(br
         broker.Close($"{error}-one", error);
         broker.Close($"{error}.object.created", error);
         await using var one = Sinks.Create(Kind, broker.SettingsFor($"{error}-one"));
-        await Should.ThrowAsync<EventSinkUnavailableException>(() =>
+        var paused = await Should.ThrowAsync<EventSinkUnavailableException>(() =>
             one.PublishAsync(Sinks.Message("evt_1", "photos/a", "{}"), Token)
         );
+        paused.Message.ShouldContain($"topic {error}-one");
 
         await using var many = Sinks.Create(
             Kind,
             new Dictionary<string, string>(broker.SettingsFor("unused")) { ["topic_prefix"] = $"{error}." }
         );
-        await Should.ThrowAsync<EventRefusedException>(() =>
+        var rejected = await Should.ThrowAsync<EventRefusedException>(() =>
             many.PublishAsync(Sinks.Message("evt_1", "photos/a", "{}"), Token)
         );
+        rejected.Message.ShouldContain($"topic {error}.object.created");
         await many.PublishAsync(Sinks.Message("evt_2", "photos/a", "{}", "bucket.created"), Token);
     }
 

@@ -1,4 +1,5 @@
 using BleepStore.Events;
+using BleepStore.Tests.Configuration;
 using BleepStore.Tests.Events.Brokers;
 using BleepStore.Tests.Support.Processes;
 using NATS.Client.Core;
@@ -150,9 +151,93 @@ public sealed class NatsSinkTests(SharedBrokers brokers) : EventSinkContract(bro
         (await ReadConfigurationAsync(third, "bleepstore")).NumReplicas.ShouldBe(3);
     }
 
-    private static async Task<StreamConfig> ReadConfigurationAsync(NatsBroker broker, string stream)
+    [Fact]
+    public async Task A_stream_with_some_of_the_subjects_gets_those_and_the_other_events_are_rejected()
     {
-        await using var connection = new NatsConnection(
+        var broker = (NatsBroker)await GetBrokerAsync();
+        await CreateStreamAsync(broker, "some", "some.object.>");
+        await using var sink = Sinks.Create(Kind, broker.SettingsFor("some"));
+
+        var error = await Should.ThrowAsync<EventRefusedException>(() =>
+            sink.PublishAsync(Sinks.Message("evt_1", "photos", "{}", "bucket.created"), Token)
+        );
+        await sink.PublishAsync(Sinks.Message("evt_2", "photos/a", "{}"), Token);
+
+        error.Message.ShouldContain("some.bucket.created");
+        (await broker.ReadAsync("some", Token)).ShouldHaveSingleItem().Id.ShouldBe("evt_2");
+    }
+
+    [Fact]
+    public async Task A_user_who_may_only_publish_needs_a_prepared_stream_and_no_stream_settings()
+    {
+        using var file = new TemporaryFile(DeclareUser("'bleepstore.>'"));
+        await using var broker = await NatsBroker.StartAsync(Token, "--config", file.Path);
+        await using var sink = Sinks.Create(Kind, AsUser(broker));
+        await using var limited = Sinks.Create(Kind, new Dictionary<string, string>(AsUser(broker)) { ["max_messages"] = "9" });
+        var message = Sinks.Message("evt_1", "photos/a", "{}");
+
+        var early = await Should.ThrowAsync<EventSinkUnavailableException>(() => sink.PublishAsync(message, Token));
+        await CreateStreamAsync(broker, "bleepstore", "bleepstore.>");
+        await sink.PublishAsync(message, Token);
+        var unapplied = await Should.ThrowAsync<EventSinkUnavailableException>(() => limited.PublishAsync(message, Token));
+
+        early.Message.ShouldContain("no available stream captures the subject bleepstore.object.created");
+        unapplied.Message.ShouldMatch(@"'max_messages'.*\$JS\.API\.STREAM\.NAMES");
+        (await broker.ReadAsync("bleepstore", Token)).ShouldHaveSingleItem();
+    }
+
+    [Fact]
+    public async Task The_documented_permissions_suffice_to_create_and_update_the_stream()
+    {
+        using var file = new TemporaryFile(
+            DeclareUser(
+                "'bleepstore.>', '$JS.API.STREAM.NAMES', '$JS.API.STREAM.CREATE.bleepstore', '$JS.API.STREAM.INFO.bleepstore', '$JS.API.STREAM.UPDATE.bleepstore'"
+            )
+        );
+        await using var broker = await NatsBroker.StartAsync(Token, "--config", file.Path);
+
+        foreach (var limit in (string[])["8", "9"])
+        {
+            await using var sink = Sinks.Create(Kind, new Dictionary<string, string>(AsUser(broker)) { ["max_messages"] = limit });
+            await sink.PublishAsync(Sinks.Message("evt_" + limit, "photos/a", "{}"), Token);
+        }
+
+        (await ReadConfigurationAsync(broker, "bleepstore")).MaxMsgs.ShouldBe(9);
+    }
+
+    [Fact]
+    [RealDeadlines]
+    public async Task A_subject_that_the_user_may_not_publish_to_is_named()
+    {
+        using var file = new TemporaryFile(DeclareUser("'$JS.API.>'"));
+        await using var broker = await NatsBroker.StartAsync(Token, "--config", file.Path);
+        await using var sink = Sinks.Create(Kind, AsUser(broker));
+
+        var error = await Should.ThrowAsync<EventSinkUnavailableException>(() =>
+            sink.PublishAsync(Sinks.Message("evt_1", "photos/a", "{}"), Token)
+        );
+
+        error.Message.ShouldMatch("lacks a permission.*bleepstore.object.created");
+    }
+
+    // A client without credentials is the operator.
+    private static string DeclareUser(string subjects) =>
+        $$"""
+            no_auth_user: operator
+            authorization {
+              users: [
+                {user: operator, password: secret}
+                {user: store, password: secret, permissions: {publish: [{{subjects}}], subscribe: ['_INBOX.>']} }
+              ]
+            }
+
+            """;
+
+    private static Dictionary<string, string> AsUser(NatsBroker broker) =>
+        new() { ["url"] = broker.Url.Replace("//", "//store:secret@", StringComparison.Ordinal) };
+
+    private static NatsConnection Connect(NatsBroker broker) =>
+        new(
             new NatsOpts
             {
                 Url = broker.Url,
@@ -160,6 +245,16 @@ public sealed class NatsSinkTests(SharedBrokers brokers) : EventSinkContract(bro
                 RequestTimeout = TestTimeout.Limit,
             }
         );
+
+    private static async Task CreateStreamAsync(NatsBroker broker, string stream, string subjects)
+    {
+        await using var connection = Connect(broker);
+        await new NatsJSContext(connection).CreateStreamAsync(new StreamConfig(stream, [subjects]), Token);
+    }
+
+    private static async Task<StreamConfig> ReadConfigurationAsync(NatsBroker broker, string stream)
+    {
+        await using var connection = Connect(broker);
         return (await new NatsJSContext(connection).GetStreamAsync(stream, cancellationToken: Token)).Info.Config;
     }
 }

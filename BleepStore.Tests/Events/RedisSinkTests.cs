@@ -17,6 +17,25 @@ public sealed class RedisSinkTests(SharedBrokers brokers) : EventSinkContract(br
     protected override IReadOnlyDictionary<string, string> SettingsAt(int port, string password) =>
         new Dictionary<string, string> { ["url"] = $"redis://ann:{password}@127.0.0.1:{port}/3" };
 
+    [Fact]
+    public async Task The_documented_permissions_suffice()
+    {
+        var broker = (RedisBroker)await GetBrokerAsync();
+        await broker.AskAsync(Token, "ACL SETUSER store on >secret ~permitted:events +xadd +echo +ping +info".Split(' '));
+        var settings = new Dictionary<string, string>
+        {
+            ["url"] = $"redis://store:secret@127.0.0.1:{broker.Port}",
+            ["stream_prefix"] = "permitted",
+            ["max_length"] = "1000",
+        };
+        await using var sink = Sinks.Create(Kind, settings);
+
+        await PublishUntilConfirmedAsync(sink, Sinks.Message("evt_1", "photos/a", "{}"));
+
+        (await ((IConnectedSink)sink).IsConnectedAsync(Token)).ShouldBeTrue();
+        (await broker.ReadAsync("permitted", Token)).ShouldNotBeEmpty();
+    }
+
     [Theory]
     [InlineData("redis://127.0.0.1", "127.0.0.1:6379", null, null, false, null)]
     [InlineData("redis://:p%40ss@cache.example:7000/3", "cache.example:7000", null, "p@ss", false, 3)]
