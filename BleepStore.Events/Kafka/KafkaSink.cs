@@ -78,7 +78,9 @@ internal sealed class KafkaSink : IConnectedSink
             }
 
             var cause =
-                error is null || isTimeout ? producer?.LastError?.Reason ?? SinkConventions.CauseOf(e) : KafkaReason.Describe(error, topic);
+                error is null || isTimeout
+                    ? producer?.LastError?.Reason ?? SinkConventions.CauseOf(e)
+                    : KafkaReason.Describe(error, topic);
             throw SinkConventions.Unavailable(_broker, KafkaReason.WithoutTiming(cause), e);
         }
     }

@@ -22,7 +22,11 @@ internal static class KafkaTokenTrust
     public static void Apply(ProducerConfig config, SinkTls tls)
     {
         var hasOwn = config.Get(Location) is not null || config.Get("https.ca.pem") is not null;
-        if (hasOwn || config.Get("sasl.oauthbearer.token.endpoint.url") is null || Library.Version < FirstVersionWithLocation)
+        if (
+            hasOwn
+            || config.Get("sasl.oauthbearer.token.endpoint.url") is null
+            || Library.Version < FirstVersionWithLocation
+        )
         {
             return;
         }
@@ -33,5 +37,6 @@ internal static class KafkaTokenTrust
         }
     }
 
-    private static string? FindSystemBundle() => OperatingSystem.IsLinux() ? Array.Find(SystemBundles, File.Exists) : null;
+    private static string? FindSystemBundle() =>
+        OperatingSystem.IsLinux() ? Array.Find(SystemBundles, File.Exists) : null;
 }

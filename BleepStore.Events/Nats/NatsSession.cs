@@ -12,7 +12,9 @@ internal sealed class NatsSession : IAsyncDisposable
     private readonly CancellationTokenSource _broken = new();
 
     // NATS does not answer a request that the user may not send. It reports the violation separately.
-    private readonly TaskCompletionSource<string> _apiViolation = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<string> _apiViolation = new(
+        TaskCreationOptions.RunContinuationsAsynchronously
+    );
     private volatile string? _violation;
 
     public NatsSession(NatsConnection connection)
@@ -39,7 +41,9 @@ internal sealed class NatsSession : IAsyncDisposable
         var violation = await UseApiAsync(token => stream.ApplyAsync(_streams, token), cancellationToken);
         if (violation is not null && stream.FindConfigured() is { } setting)
         {
-            throw new InvalidOperationException($"the '{setting}' setting needs a permission that this user lacks ({violation})");
+            throw new InvalidOperationException(
+                $"the '{setting}' setting needs a permission that this user lacks ({violation})"
+            );
         }
     }
 
@@ -51,7 +55,10 @@ internal sealed class NatsSession : IAsyncDisposable
         limit.CancelAfter(SinkConventions.RequestTimeout);
         try
         {
-            await UseApiAsync(async token => isLeftOut = await stream.LeavesOutAsync(_streams, subject, token), limit.Token);
+            await UseApiAsync(
+                async token => isLeftOut = await stream.LeavesOutAsync(_streams, subject, token),
+                limit.Token
+            );
             return isLeftOut;
         }
         catch (Exception e) when (e is NatsException or OperationCanceledException or ObjectDisposedException)

@@ -89,7 +89,11 @@ internal sealed class NatsSink : IConnectedSink
             }
 
             throw mayBeLeftOut && session!.Violation is null
-                ? SinkConventions.Unavailable(_broker, $"JetStream is disabled, or no available stream captures the subject {subject}", e)
+                ? SinkConventions.Unavailable(
+                    _broker,
+                    $"JetStream is disabled, or no available stream captures the subject {subject}",
+                    e
+                )
                 : Unavailable(e, session);
         }
     }

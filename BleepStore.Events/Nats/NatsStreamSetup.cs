@@ -17,7 +17,11 @@ internal sealed class NatsStreamSetup(SinkSettings settings)
     public string? FindConfigured() => Array.Find(StreamSettings, setting => settings[setting] is not null);
 
     /// <summary>Returns true if a stream captures some of the sink's subjects, but none captures the given one.</summary>
-    public async Task<bool> LeavesOutAsync(NatsJSContext streams, string subject, CancellationToken cancellationToken) =>
+    public async Task<bool> LeavesOutAsync(
+        NatsJSContext streams,
+        string subject,
+        CancellationToken cancellationToken
+    ) =>
         await FindStreamAsync(streams, Subjects, cancellationToken) is not null
         && await FindStreamAsync(streams, subject, cancellationToken) is null;
 
@@ -50,8 +54,11 @@ internal sealed class NatsStreamSetup(SinkSettings settings)
         }
     }
 
-    private static ValueTask<string?> FindStreamAsync(NatsJSContext streams, string subjects, CancellationToken cancellationToken) =>
-        streams.ListStreamNamesAsync(subjects, cancellationToken).FirstOrDefaultAsync(cancellationToken);
+    private static ValueTask<string?> FindStreamAsync(
+        NatsJSContext streams,
+        string subjects,
+        CancellationToken cancellationToken
+    ) => streams.ListStreamNamesAsync(subjects, cancellationToken).FirstOrDefaultAsync(cancellationToken);
 
     private StreamConfig Configure(StreamConfig stream)
     {

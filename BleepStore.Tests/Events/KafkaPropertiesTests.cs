@@ -54,7 +54,10 @@ public sealed class KafkaPropertiesTests
     [InlineData("ca_file", "target.pem")]
     [InlineData("properties.https.ca.location", "own.pem")]
     [InlineData("topic", null)]
-    public void The_token_endpoint_is_verified_with_the_configured_CAs_or_else_those_of_the_system(string name, string? file)
+    public void The_token_endpoint_is_verified_with_the_configured_CAs_or_else_those_of_the_system(
+        string name,
+        string? file
+    )
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "Other systems have no bundle.");
         NativeLibraries.Register();

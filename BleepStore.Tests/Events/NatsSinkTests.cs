@@ -173,13 +173,18 @@ public sealed class NatsSinkTests(SharedBrokers brokers) : EventSinkContract(bro
         using var file = new TemporaryFile(DeclareUser("'bleepstore.>'"));
         await using var broker = await NatsBroker.StartAsync(Token, "--config", file.Path);
         await using var sink = Sinks.Create(Kind, AsUser(broker));
-        await using var limited = Sinks.Create(Kind, new Dictionary<string, string>(AsUser(broker)) { ["max_messages"] = "9" });
+        await using var limited = Sinks.Create(
+            Kind,
+            new Dictionary<string, string>(AsUser(broker)) { ["max_messages"] = "9" }
+        );
         var message = Sinks.Message("evt_1", "photos/a", "{}");
 
         var early = await Should.ThrowAsync<EventSinkUnavailableException>(() => sink.PublishAsync(message, Token));
         await CreateStreamAsync(broker, "bleepstore", "bleepstore.>");
         await sink.PublishAsync(message, Token);
-        var unapplied = await Should.ThrowAsync<EventSinkUnavailableException>(() => limited.PublishAsync(message, Token));
+        var unapplied = await Should.ThrowAsync<EventSinkUnavailableException>(() =>
+            limited.PublishAsync(message, Token)
+        );
 
         early.Message.ShouldContain("no available stream captures the subject bleepstore.object.created");
         unapplied.Message.ShouldMatch(@"'max_messages'.*\$JS\.API\.STREAM\.NAMES");
@@ -198,7 +203,10 @@ public sealed class NatsSinkTests(SharedBrokers brokers) : EventSinkContract(bro
 
         foreach (var limit in (string[])["8", "9"])
         {
-            await using var sink = Sinks.Create(Kind, new Dictionary<string, string>(AsUser(broker)) { ["max_messages"] = limit });
+            await using var sink = Sinks.Create(
+                Kind,
+                new Dictionary<string, string>(AsUser(broker)) { ["max_messages"] = limit }
+            );
             await sink.PublishAsync(Sinks.Message("evt_" + limit, "photos/a", "{}"), Token);
         }
 

@@ -22,7 +22,11 @@ public sealed class RabbitMqTransientQueueTests
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
-        var settings = new Dictionary<string, string> { ["url"] = $"amqp://{listener.LocalEndpoint}", ["durable"] = "false" };
+        var settings = new Dictionary<string, string>
+        {
+            ["url"] = $"amqp://{listener.LocalEndpoint}",
+            ["durable"] = "false",
+        };
         await using var sink = Sinks.Create("rabbitmq", settings);
 
         var connecting = ((IConnectedSink)sink).IsConnectedAsync(Token);
@@ -42,13 +46,24 @@ public sealed class RabbitMqTransientQueueTests
     private static byte[] Text(string value) => [(byte)value.Length, .. Encoding.ASCII.GetBytes(value)];
 
     private static byte[] Frame(int channel, int type, int method, params byte[] fields) =>
-        [MethodFrame, .. Int16(channel), .. Int32(fields.Length + 4), .. Int16(type), .. Int16(method), .. fields, 0xCE];
+        [
+            MethodFrame,
+            .. Int16(channel),
+            .. Int32(fields.Length + 4),
+            .. Int16(type),
+            .. Int16(method),
+            .. fields,
+            0xCE,
+        ];
 
     private async Task ServeAsync(Socket socket)
     {
         await using var stream = new NetworkStream(socket, ownsSocket: true);
         await stream.ReadExactlyAsync(new byte[8], Token);
-        await stream.WriteAsync(Frame(0, 10, 10, [0, 9, .. Int32(0), .. Int32(5), .. "PLAIN"u8, .. Int32(5), .. "en_US"u8]), Token);
+        await stream.WriteAsync(
+            Frame(0, 10, 10, [0, 9, .. Int32(0), .. Int32(5), .. "PLAIN"u8, .. Int32(5), .. "en_US"u8]),
+            Token
+        );
         var head = new byte[7];
         while (await stream.ReadAtLeastAsync(head, head.Length, throwOnEndOfStream: false, Token) == head.Length)
         {
@@ -76,7 +91,12 @@ public sealed class RabbitMqTransientQueueTests
         if ((flags & Passive) != 0)
             return Frame(channel, 20, 40, [.. Int16(404), .. Text("NOT_FOUND"), .. Int16(50), .. Int16(10)]);
         if ((flags & Durable) == 0)
-            return Frame(0, 10, 50, [.. Int16(541), .. Text("Feature `transient_nonexcl_queues` is deprecated"), .. Int16(50), .. Int16(10)]);
+            return Frame(
+                0,
+                10,
+                50,
+                [.. Int16(541), .. Text("Feature `transient_nonexcl_queues` is deprecated"), .. Int16(50), .. Int16(10)]
+            );
 
         _hasDurableQueue = true;
         return Frame(channel, 50, 11, [.. Text("bleepstore-events"), .. Int32(0), .. Int32(0)]);

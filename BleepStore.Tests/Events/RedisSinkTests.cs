@@ -21,7 +21,10 @@ public sealed class RedisSinkTests(SharedBrokers brokers) : EventSinkContract(br
     public async Task The_documented_permissions_suffice()
     {
         var broker = (RedisBroker)await GetBrokerAsync();
-        await broker.AskAsync(Token, "ACL SETUSER store on >secret ~permitted:events +xadd +echo +ping +info".Split(' '));
+        await broker.AskAsync(
+            Token,
+            "ACL SETUSER store on >secret ~permitted:events +xadd +echo +ping +info".Split(' ')
+        );
         var settings = new Dictionary<string, string>
         {
             ["url"] = $"redis://store:secret@127.0.0.1:{broker.Port}",

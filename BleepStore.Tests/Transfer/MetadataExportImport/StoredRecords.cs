@@ -88,6 +88,12 @@ internal static class StoredRecords
     public static StoredProperty[] Properties { get; } =
     [
         new(
+            "configuration.file",
+            StoreMoves.None,
+            "A restored or moved store has another configuration, which its first start records.",
+            "ConfigurationFileRecord NameOf"
+        ),
+        new(
             "pool/map",
             OnSameStorage,
             "A restore writes to other disks, and takes only the erasure code.",
