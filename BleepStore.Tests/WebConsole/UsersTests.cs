@@ -46,7 +46,7 @@ public sealed class UsersTests(ConsoleFixture bed) : ConsoleTest(bed)
         await SignOutAsync();
         await SignInAsync($"#/buckets/{Bucket}/settings", key, secret);
         await Page.GetByText("1 file, 4").WaitForAsync();
-        (await Page.GetByRole(AriaRole.Main).GetByRole(AriaRole.Button).CountAsync()).ShouldBe(0);
+        (await Page.GetByRole(AriaRole.Main).GetByRole(AriaRole.Button).AllInnerTextsAsync()).ShouldBe(["Space used"]);
         await Page.EvaluateAsync("bucket => { location.hash = `#/buckets/${bucket}/access`; }", Bucket);
         await Page.GetByText("You do not have permission to view these settings").WaitForAsync();
         (

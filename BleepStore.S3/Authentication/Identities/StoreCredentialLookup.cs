@@ -85,6 +85,7 @@ internal sealed class StoreCredentialLookup(
         var displayName = record.IsAccountRoot
             ? record.DisplayName
             : (await metadata.FindAccountAsync(record.AccountId, cancellationToken))?.DisplayName ?? record.AccountId;
+        var tracked = record.IsStoreRoot ? null : usage;
         var credential = new Credential(accessKey, secret, record.AccountId, displayName, record.IsStoreRoot, isActive)
         {
             HasFullAccountAccess = record.IsAccountRoot && record.Policy is null,
@@ -97,7 +98,7 @@ internal sealed class StoreCredentialLookup(
             User = record.IsAccountRoot ? null : user?.Name ?? record.PrincipalId,
             Tags = user?.Tags ?? [],
             SourceKey = SourceKey.Create(accessKey, secret, record.CreatedAt),
-            Usage = record.IsStoreRoot ? null : usage,
+            Usage = tracked,
             HasDefaultSecret = secret == AccessKeys.DefaultSecret || (record.IsStoreRoot && secret == fallback.Value),
         };
         Reserve(record.Policy, user);
