@@ -38,6 +38,19 @@ internal sealed class DeclarationGuard(
     public async ValueTask CheckAsync(object command, CancellationToken cancellationToken)
     {
         var options = declarations.Refresh().Options;
+        if (
+            command is ReplaceAccessKey { Before.Active: false, After: { Active: true } key }
+            && IsRemoved(options, key)
+        )
+        {
+            throw new S3Exception(
+                S3Errors.DeclaredSetting.WithMessage(
+                    $"The access key {key.AccessKey} was removed from {options.ConfigurationFile ?? "the server's configuration"}, "
+                        + "so a restart would disable it again. Declare it there and run 'bleepstore config apply', or create a new key."
+                )
+            );
+        }
+
         if (await FindConflictAsync(options, command, cancellationToken) is not { } conflict)
         {
             return;
@@ -57,6 +70,10 @@ internal sealed class DeclarationGuard(
             )
         );
     }
+
+    private static bool IsRemoved(BleepStoreOptions options, CredentialRecord key) =>
+        key is { Origin: CredentialOrigin.Configuration, IsStoreRoot: false }
+        && !options.Auth.Users.Any(user => user.AccessKey == key.AccessKey);
 
     private static Conflict? FindKeyConflict(BleepStoreOptions options, string accessKey, string? setting) =>
         options.Auth.Users.Any(user => user.HasKey && user.AccessKey == accessKey)

@@ -159,6 +159,21 @@ public sealed class DeclarationGuardTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_key_that_the_file_has_dropped_cannot_be_enabled()
+    {
+        await _site.StartAsync($"auth: {{users: [{User("ann")}]}}");
+        await _site.RunAsync(
+            0,
+            "config",
+            "apply",
+            _site.Write("bleepstore.yaml", "server: {buckets: [site]}"),
+            "--prune-own"
+        );
+
+        (await _site.RunAsync(1, "user", "key", "enable", "ann")).ShouldMatch("was removed from .*bleepstore.yaml");
+    }
+
+    [Fact]
     public async Task A_store_in_memory_accepts_every_change()
     {
         await using var server = await TestServer.StartAsync(options =>
