@@ -170,14 +170,14 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
         }
 
         return checks.TryStartFsck(request.Flag("tiers"), request.Flag(NodeScrubs.OmitOffline)) is { } started
-            ? AdminResponse.Accepted(RunStatus.Of(started))
+            ? AdminResponse.Accepted(RunStatus.OfCheck(started))
             : AdminResponse.Conflict("An fsck is already running.");
     }
 
     private ValueTask<AdminResponse> ViewFsckAsync(AdminRequest request, CancellationToken cancellationToken) =>
         request.Query("node") is { } node
             ? nodes.SendToReplicaAsync(node, HttpMethod.Get, cancellationToken)
-            : ValueTask.FromResult(AdminResponse.Ok(RunStatus.Of(checks.Fsck.Run)));
+            : ValueTask.FromResult(AdminResponse.Ok(RunStatus.OfCheck(checks.Fsck.Run)));
 
     private async ValueTask<AdminResponse> StopFsckAsync(AdminRequest request, CancellationToken cancellationToken)
     {
@@ -187,11 +187,11 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
         }
 
         await checks.Fsck.StopAsync();
-        return AdminResponse.Ok(RunStatus.Of(checks.Fsck.Run));
+        return AdminResponse.Ok(RunStatus.OfCheck(checks.Fsck.Run));
     }
 
     private ScrubView ViewScrub() =>
-        new(RunStatus.Of(checks.Scrub.Run), checks.ScrubbedUpTo?.ToString(), checks.LastScrubbed);
+        new(RunStatus.OfCheck(checks.Scrub.Run), checks.ScrubbedUpTo?.ToString(), checks.LastScrubbed);
 
     /// <summary>The scrub status response.</summary>
     /// <param name="Scrub">The current or last run, or an idle state.</param>

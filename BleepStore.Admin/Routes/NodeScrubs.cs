@@ -124,7 +124,7 @@ internal sealed class NodeScrubs(OpenedStore store, IntegrityChecks checks, Scru
             context.Response.StatusCode = StatusCodes.Status202Accepted;
         }
 
-        await context.Response.WriteAsync(RunStatus.Of(slot.Run).Json.GetRawText(), context.RequestAborted);
+        await context.Response.WriteAsync(RunStatus.OfCheck(slot.Run).Json.GetRawText(), context.RequestAborted);
     }
 
     // Returns the reason that nothing was started, or null.

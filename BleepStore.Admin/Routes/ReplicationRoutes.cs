@@ -145,7 +145,8 @@ internal sealed class ReplicationRoutes(
             );
         }
 
-        return AdminResponse.Ok(new ReplicationView(now, sequence, [.. statuses]));
+        var judged = statuses.Select(status => status with { Verdict = ReplicationVerdict.Of(status, now) });
+        return AdminResponse.Ok(new ReplicationView(now, sequence, [.. judged]));
     }
 
     private async ValueTask<AdminResponse> ResumeAsync(AdminRequest request, CancellationToken cancellationToken)

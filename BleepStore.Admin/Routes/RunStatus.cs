@@ -9,12 +9,21 @@ namespace BleepStore.Admin.Routes;
 [JsonConverter(typeof(Converter))]
 internal sealed record RunStatus(JsonElement Json)
 {
-    public static RunStatus Of(CheckRun? run) =>
-        new(
-            run is null
-                ? JsonElement.Parse("""{"state":"idle"}""")
-                : JsonSerializer.SerializeToElement(CheckJson.View(run), AdminJson.Default.CheckView)
-        );
+    /// <summary>Describes a backup or a restore.</summary>
+    public static RunStatus Of(CheckRun? run) => Describe(run, CheckVerdict.Of);
+
+    public static RunStatus OfCheck(CheckRun? run) => Describe(run, CheckVerdict.OfCheck);
+
+    private static RunStatus Describe(CheckRun? run, Func<CheckRun, CheckVerdict> judge)
+    {
+        if (run is null)
+        {
+            return new RunStatus(JsonElement.Parse("""{"state":"idle"}"""));
+        }
+
+        var view = CheckJson.View(run) with { Verdict = judge(run) };
+        return new RunStatus(JsonSerializer.SerializeToElement(view, AdminJson.Default.CheckView));
+    }
 
     internal sealed class Converter : JsonConverter<RunStatus>
     {

@@ -317,7 +317,7 @@ internal static class BackupCommand
                 ExitCodes.DamageFound,
             CheckState.Failed => ExitCodes.Failure,
             CheckState.Stopped => ExitCodes.Interrupted,
-            _ => run.GetTotals().Damaged > 0 ? ExitCodes.DamageFound : ExitCodes.Success,
+            _ => CheckVerdict.Of(run).Outcome == CheckVerdict.Damaged ? ExitCodes.DamageFound : ExitCodes.Success,
         };
 
     /// <summary>A snapshot in the output of <c>backup list --json</c>.</summary>

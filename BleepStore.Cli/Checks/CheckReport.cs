@@ -41,32 +41,14 @@ internal sealed class CheckReport(TextWriter output, TextWriter errors, bool isJ
 
         var tally = run.GetTotals();
         var end = run.State == CheckState.Stopped ? ", interrupted" : "";
-        var repaired = tally.Repaired > 0 ? $", {tally.Repaired} repaired" : "";
-        var orphans = tally.Orphans > 0 ? $", {Plural.PlainCount(tally.Orphans, "orphaned blob")}" : "";
-        var verdict =
-            tally.Damaged == 0
-                ? run.State == CheckState.Failed
-                    ? "incomplete"
-                    : "no damage found"
-                : $"{tally.Damaged} damaged";
-        if (run.Limitation is { } limitation)
+        var verdict = CheckVerdict.Of(run);
+        foreach (var note in verdict.Notes)
         {
-            WriteLine($"{run.Name}: {limitation}");
-        }
-
-        if (run.Failure is { } failure)
-        {
-            WriteLine($"{run.Name}: {failure}");
-        }
-
-        if (run.Omissions > 0)
-        {
-            var damaged = tally.Damaged > run.Omissions ? $", {tally.Damaged - run.Omissions} damaged" : "";
-            verdict = $"incomplete, {run.Omissions} not backed up{damaged}";
+            WriteLine($"{run.Name}: {note}");
         }
 
         WriteLine(
-            $"{run.Name}: {tally.Records} objects and parts, {ByteSizes.Describe(tally.BytesRead)} read{end}: {verdict}{repaired}{orphans}"
+            $"{run.Name}: {tally.Records} objects and parts, {ByteSizes.Describe(tally.BytesRead)} read{end}: {verdict.Summary}"
         );
     }
 

@@ -98,11 +98,7 @@ internal sealed class CheckResult(CheckPlan plan, CheckReport report)
             whole.AddLimitation(gap);
         }
 
-        if (sum.Skipped > 0)
-        {
-            whole.AddLimitation($"{sum.Skipped} usage counters were not verified, because clients kept writing");
-        }
-
+        whole.AddLimitation(CheckVerdict.DescribeSkipped(sum.Skipped));
         var failures = Collect(pass => pass.Failure).Distinct(StringComparer.Ordinal).ToList();
         var state = CheckState.Done;
         if (isInterrupted || _passes.Exists(pass => pass.State == CheckState.Stopped))

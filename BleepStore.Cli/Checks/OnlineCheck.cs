@@ -2,6 +2,7 @@ using System.Globalization;
 using BleepStore.Admin.Routes;
 using BleepStore.Cli.Connection;
 using BleepStore.Configuration;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Cli.Checks;
@@ -67,9 +68,9 @@ internal sealed class OnlineCheck(CommandBuilder cli, CheckPlan plan, CheckResul
     private async Task<IntegrityRoutes.ScopeView> ReadScopeAsync(AdminClient client, CancellationToken stop)
     {
         var (scope, _) = await client.CallAsync(IntegrityRoutes.GetCheckScope.Call(), stop);
-        if (Array.FindAll(scope.OfflineDisks, _offlineDisks.Add) is [_, ..] disks)
+        if (CheckVerdict.DescribeOffline(Array.FindAll(scope.OfflineDisks, _offlineDisks.Add)) is { } gap)
         {
-            result.AddGap($"these disks are offline and were not checked: {string.Join(", ", disks)}");
+            result.AddGap(gap);
         }
 
         return scope;

@@ -310,6 +310,13 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
             Add("Duplicates", status.Duplicates > 0 ? Plural.Count(status.Duplicates, "version") : null);
             Array.ForEach(status.Limitations, limitation => Add("Limitation", limitation));
             Array.ForEach(status.Exclusions, exclusion => Add("Excluded", exclusion));
+
+            // Any other state, and any reason, is in the first line.
+            if (status is { State: "active", Reason: null, Verdict: { Level: ReplicationVerdict.Warning } verdict })
+            {
+                Add("Attention", $"{verdict.Title}. {verdict.Detail}");
+            }
+
             text.Append('\n');
         }
 

@@ -249,6 +249,8 @@ internal static class CheckJson
 
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public long Omissions { get; init; }
+
+        public CheckVerdict? Verdict { get; init; }
     }
 }
 

@@ -47,6 +47,9 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
     /// <summary>A description of what the check cannot verify, or null if it can verify everything.</summary>
     public string? Limitation { get; private set; }
 
+    /// <summary>The disks of any node that were offline when the check began or ended.</summary>
+    public string[] OfflineDisks { get; set; } = [];
+
     /// <summary>How many of <see cref="CheckTotals.Damaged"/> are a <see cref="Finding.IsOmission"/>.</summary>
     public long Omissions { get; set; }
 

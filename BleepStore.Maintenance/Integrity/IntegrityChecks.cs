@@ -170,6 +170,7 @@ internal sealed partial class IntegrityChecks : IHealthCondition
             async (run, cancellationToken) =>
             {
                 var owned = ListOwnedTiers(readsTiers);
+                NoteOfflineDisks(run);
                 await new Fsck(_metadata, _storage, _reader, _readers, _time).RunAsync(
                     new FsckSettings(_boot, Tiers: readsTiers ? _tiers : null)
                     {
@@ -178,6 +179,7 @@ internal sealed partial class IntegrityChecks : IHealthCondition
                     run,
                     cancellationToken
                 );
+                NoteOfflineDisks(run);
                 await ConfirmTiersAsync(owned, run, cancellationToken);
             }
         );
@@ -203,6 +205,7 @@ internal sealed partial class IntegrityChecks : IHealthCondition
     )
     {
         ClientTraffic.Current = _clients;
+        NoteOfflineDisks(run);
         if (!settings.IsResumed)
         {
             _errorsAtScrubStart = _corruption.Total;
@@ -271,8 +274,12 @@ internal sealed partial class IntegrityChecks : IHealthCondition
         }
     }
 
+    private void NoteOfflineDisks(CheckRun run) =>
+        run.OfflineDisks = [.. run.OfflineDisks.Union(OfflineDisks, StringComparer.Ordinal)];
+
     private void Finish(CheckRun run)
     {
+        NoteOfflineDisks(run);
         Progress.Finish(run.HasGaps);
         var skipped = run.Findings().FirstOrDefault(finding => finding.IsOutage);
         ScrubGap = run.HasGaps ? skipped?.ToString() ?? run.Limitation : null;

@@ -88,8 +88,7 @@ public sealed class LostResponseTests(ConsoleFixture fixture) : ConsoleTest(fixt
             await Button("Try again").ClickAsync();
         }
 
-        await Tray.GetByText("1 task had errors").WaitForAsync();
-        await Tray.GetByText("1 failed").WaitForAsync();
+        await Tray.Locator("li.failed").GetByText("1 failed").WaitForAsync();
         (await KeysAsync()).ShouldBe(["from/b.txt", "to/a.txt", "to/b.txt"]);
         (await ReadAsync("from/b.txt"), await ReadAsync("to/b.txt")).ShouldBe(("b", "x"));
     }

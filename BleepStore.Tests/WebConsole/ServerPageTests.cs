@@ -2,6 +2,9 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Amazon.S3;
 using Amazon.S3.Model;
+using BleepStore.Maintenance.Integrity;
+using BleepStore.Tests.Admin.Disks;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Playwright;
 
 namespace BleepStore.Tests.WebConsole;
@@ -87,14 +90,37 @@ public sealed class ServerPageTests(ConsoleFixture bed) : ConsoleTest(bed)
     [Fact]
     public async Task Checks_run_and_report_their_findings()
     {
-        await PutAsync("a.txt");
-        await SignInAsync("#/server/checks");
+        // Other tests write to the shared server, which can leave a check incomplete.
+        await using var store = new PoolDeployment(disks: 2, "1+1");
+        await store.StartAsync();
+        Console = store.Server.AdminEndpoint!;
+        await SignInAsync("#/server/checks", store.Server.AccessKey, store.Server.SecretKey);
         await Button("Start: Consistency check").ClickAsync();
         await Page.GetByRole(AriaRole.Heading, new() { Name = "Consistency check Done" }).WaitForAsync();
         await Button("Start: Scrub").ClickAsync();
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Start" }).ClickAsync();
         await Page.GetByRole(AriaRole.Heading, new() { Name = "Scrub Done" }).WaitForAsync();
-        await Page.GetByText("no corruption").First.WaitForAsync();
+        await Page.GetByText("no damage found").First.WaitForAsync();
+
+        store.Unmount(store.Disks[1]);
+        var checks = store.Server.Services.GetRequiredService<IntegrityChecks>();
+        await TestTimeout.UntilAsync(() => checks.OfflineDisks.Length > 0, "the disk to go offline");
+        await Button("Start: Consistency check").ClickAsync();
+        await Page.GetByText("These disks are offline and were not checked").WaitForAsync();
+        await Page.GetByRole(AriaRole.Heading, new() { Name = "Consistency check Incomplete" }).WaitForAsync();
+    }
+
+    [Fact]
+    public async Task A_failed_poll_is_unknown_and_is_retried()
+    {
+        await Page.RouteAsync("**/admin/fsck*", route => route.AbortAsync());
+        await SignInAsync("#/server/checks");
+        var unknown = Page.GetByRole(AriaRole.Heading, new() { Name = "Consistency check Unknown" });
+        await unknown.WaitForAsync();
+
+        await Page.UnrouteAllAsync();
+
+        await unknown.WaitForAsync(new() { State = WaitForSelectorState.Detached });
     }
 
     [Fact]

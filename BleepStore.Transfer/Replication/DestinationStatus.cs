@@ -89,6 +89,9 @@ internal sealed record DestinationStatus(
         init;
     }
 
+    /// <summary>Set in the admin API's response.</summary>
+    public ReplicationVerdict? Verdict { get; init; }
+
     /// <summary>True if both sites serve the same current object for every key that a rule's filter matches, apart from the exclusions.</summary>
     public bool IsUpToDate =>
         this

@@ -69,6 +69,7 @@ internal static class OpenApiNotes
             "The time of the latest complete snapshot that any server of the store has taken.",
         ["BackupView.problem"] = "Why backups are failing or overdue.",
         ["BackupView.schedule"] = "Null if backups are not scheduled.",
+        ["CheckVerdict.outcome"] = "One of running, damaged, stopped, incomplete and intact.",
         ["ClaimReport.partial_adoption"] = "The earlier backups that adopt_backups adopts after a partial restore.",
         ["ClaimReport.resumes_expiration"] = "True if the claim ends a lifecycle hold.",
         ["CodeRequest.code"] = "An erasure code such as 4+2, or auto.",

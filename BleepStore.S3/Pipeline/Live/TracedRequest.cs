@@ -28,6 +28,14 @@ internal sealed record TracedRequest : TraceLine
 
     public string? UserAgent { get; init; }
 
+    /// <summary>The origin of a CORS preflight.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Origin { get; init; }
+
+    /// <summary>The method that a CORS preflight asks about.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? RequestedMethod { get; init; }
+
     public required string Method { get; init; }
 
     public string? Operation { get; init; }
@@ -62,6 +70,7 @@ internal sealed record TracedRequest : TraceLine
     public static TracedRequest Of(in RequestSummary summary, string server, DateTimeOffset time)
     {
         var isError = summary.Status >= StatusCodes.Status400BadRequest;
+        var preflight = HttpMethods.IsOptions(summary.Method) ? summary.Context?.Request.Headers : null;
         return new TracedRequest
         {
             Time = time,
@@ -73,6 +82,8 @@ internal sealed record TracedRequest : TraceLine
             Client = summary.RemoteAddress,
             Host = ShowHeader(summary.Context?.Request.Headers.Host.ToString()),
             UserAgent = ShowHeader(summary.UserAgent),
+            Origin = ShowHeader(preflight?.Origin.ToString()),
+            RequestedMethod = ShowHeader(preflight?.AccessControlRequestMethod.ToString()),
             Method = Show(summary.Method)!,
             Operation = summary.Operation,
             Bucket = Show(summary.Bucket),
@@ -119,6 +130,8 @@ internal sealed record TracedRequest : TraceLine
             + (Principal?.Length ?? 0)
             + (Host?.Length ?? 0)
             + (UserAgent?.Length ?? 0)
+            + (Origin?.Length ?? 0)
+            + (RequestedMethod?.Length ?? 0)
             + (Bucket?.Length ?? 0)
             + (Key?.Length ?? 0)
             + (Reason?.Length ?? 0);

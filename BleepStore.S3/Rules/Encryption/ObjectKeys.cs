@@ -81,6 +81,9 @@ internal sealed class ObjectKeys(StoreKeys storeKeys, KmsKeyCache protectedKeys,
     public static string GetDefaultKmsKeyId(EncryptionSettings settings) =>
         settings.KmsKeys.Default?.Id ?? ManagedKeyId;
 
+    /// <summary>Throws KMS.NotFoundException unless the ID names a configured key or the built-in key.</summary>
+    public void RequireKmsKey(string id) => FindKmsKey(id);
+
     /// <summary>Throws AccessDenied if an object's SSE-KMS key is restricted to other accounts.</summary>
     public void Authorize(EncryptionRecord? record, string accountId)
     {

@@ -339,17 +339,17 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_missing_default_key_fails_writes_and_stores_nothing()
+    public async Task An_unknown_default_key_is_rejected_and_uploads_continue()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
-        await SetDefaultAsync(bucket, "<SSEAlgorithm>aws:kms</SSEAlgorithm><KMSMasterKeyID>gone</KMSMasterKeyID>");
+        var document = DefaultOf("<SSEAlgorithm>aws:kms</SSEAlgorithm><KMSMasterKeyID>gone</KMSMasterKeyID>");
         EncryptedObjectTests.ShouldBeRefused(
-            await bucket.PutAsync("key", "Hello"),
+            await bucket.SendAsync("PUT", null, "encryption", document),
             400,
             "KMS.NotFoundException",
             "Invalid keyId 'gone'"
         );
-        (await bucket.HeadAsync("key")).Status.ShouldBe(404);
+        (await bucket.PutAsync("key", "Hello")).Status.ShouldBe(200);
     }
 
     [Fact]
@@ -417,21 +417,11 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
     private static (string Name, string Value)[] SourceHeaders(string kind) =>
         kind == "customer" ? TestEncryption.Source(1) : [];
 
-    private static async Task SetDefaultAsync(TestBucket bucket, string rule)
-    {
-        var document =
-            $"<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault>{rule}</ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>";
-        (await bucket.SendAsync("PUT", null, "encryption", Encoding.UTF8.GetBytes(document))).Status.ShouldBe(200);
-    }
+    private static async Task SetDefaultAsync(TestBucket bucket, string rule) =>
+        (await bucket.SendAsync("PUT", null, "encryption", DefaultOf(rule))).Status.ShouldBe(200);
+
+    private static byte[] DefaultOf(string rule) =>
+        Encoding.UTF8.GetBytes(
+            $"<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault>{rule}</ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>"
+        );
 }
-
-/// <summary>Uses the in-memory engines.</summary>
-public sealed class MemoryEncryptedCopyTests(MemoryApiHost fixture)
-    : EncryptedCopyTests(fixture),
-        IClassFixture<MemoryApiHost>;
-
-/// <summary>Uses SQLite and local files.</summary>
-[Part(Parts.Slow)]
-public sealed class DurableEncryptedCopyTests(DurableApiHost fixture)
-    : EncryptedCopyTests(fixture),
-        IClassFixture<DurableApiHost>;

@@ -37,6 +37,8 @@ function showDetails(request) {
     ['Access key', request.access_key],
     ['Client', request.client],
     ['Host', request.host],
+    ['Origin', request.origin],
+    ['Requested method', request.requested_method],
     ['User agent', request.user_agent],
     ['Received', bytes(request.bytes_in)],
     ['Sent', bytes(request.bytes_out)],

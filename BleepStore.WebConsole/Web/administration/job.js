@@ -8,7 +8,22 @@ import { badge } from '../panels/panels.js';
 const OFTEN = 1000,
   RETRY_DELAY = 2000,
   SHOWN = 200;
-const looks = { running: ['Running', ''], done: ['Done', 'good'], stopped: ['Stopped', ''], failed: ['Failed', 'bad'] };
+const looks = {
+  running: ['Running', ''],
+  intact: ['Done', 'good'],
+  stopped: ['Stopped', ''],
+  incomplete: ['Incomplete', 'bad'],
+  damaged: ['Damage found', 'bad'],
+};
+
+/** The server gives the verdict. One of an earlier release gives none, which must not look good. */
+function lookOf({ state, verdict, failure, uncovered }) {
+  if (state === 'idle') return undefined;
+  const outcome = state === 'running' ? state : verdict?.outcome;
+  if (outcome === 'incomplete' && failure) return ['Failed', 'bad'];
+  if (outcome === 'intact' && uncovered) return ['This server only', 'warn'];
+  return looks[outcome] ?? ['Unknown', 'warn'];
+}
 
 function sentence(run) {
   const seen = [run.records && count(run.records, 'object'), run.bytes_read && `${bytes(run.bytes_read)} read`]
@@ -22,9 +37,9 @@ function sentence(run) {
     ]
       .filter(Boolean)
       .join(' · ');
-  const found = run.damaged ? `${number(run.damaged)} corrupt` : run.state === 'done' ? 'no corruption' : '';
-  const reason = run.failure ?? (run.state === 'failed' && run.limitation && `Incomplete: ${run.limitation}`);
-  return `${date(run.ended_at)}: ${[found, seen].filter(Boolean).join(', ')}.${reason ? ` ${reason}` : ''}`;
+  const notes = [...(run.verdict?.notes ?? [run.failure]), run.uncovered].filter(Boolean);
+  const texts = notes.map(note => note[0].toUpperCase() + note.slice(1).replace(/\.?$/, '.'));
+  return [`${date(run.ended_at)}: ${[run.verdict?.summary, seen].filter(Boolean).join(', ')}.`, ...texts].join(' ');
 }
 
 const finding = f =>
@@ -45,10 +60,11 @@ const finding = f =>
   );
 
 /**
- * @param read   async () => the job's status from the admin API, or { state: 'idle' }
+ * @param read   async () => the job's status from the admin API, or { state: 'idle' }. `uncovered` names what only other servers can check
+ * @param finished  called when a run that this page has seen running or has started ends
  * @param start  handles the start button; resolves to a truthy value if the job started
  */
-export function job({ title, text, action = 'Start', read, start, stop, ended = () => undefined, session, signal }) {
+export function job({ title, text, action = 'Start', read, start, stop, ended = () => undefined, finished, session, signal }) {
   const name = h('h3', {}, title),
     bar = h('progress', { 'aria-label': title, max: 1 }),
     state = h('p', { role: 'status' }),
@@ -56,7 +72,9 @@ export function job({ title, text, action = 'Start', read, start, stop, ended = 
   const begin = button(
       action,
       attempt(async () => {
-        if (await start()) await draw();
+        if (!(await start())) return;
+        wasRunning = true;
+        await draw();
       }),
       { 'aria-label': `${action}: ${title}` },
     ),
@@ -68,7 +86,7 @@ export function job({ title, text, action = 'Start', read, start, stop, ended = 
       }),
       { 'aria-label': `Stop: ${title}`, hidden: true },
     );
-  let timer, known;
+  let timer, known, wasRunning;
   async function draw() {
     clearTimeout(timer);
     let run;
@@ -89,19 +107,13 @@ export function job({ title, text, action = 'Start', read, start, stop, ended = 
     if (isFocused) (isRunning ? end : begin).focus();
     if (isRunning && run.share !== null && run.share !== undefined) bar.value = run.share;
     else bar.removeAttribute('value');
-    const look = looks[run.state],
+    const look = lookOf(run),
       words = look ? sentence(run) : (ended(run) ?? '');
     if (state.textContent !== words) state.textContent = words;
-    if (known !== run.state)
-      fill(
-        name,
-        title,
-        look && [
-          ' ',
-          badge(run.damaged && run.state === 'done' ? 'Corruption found' : look[0], run.damaged ? 'bad' : look[1]),
-        ],
-      );
-    known = run.state;
+    if (known !== `${look}`) fill(name, title, look && [' ', badge(...look)]);
+    known = `${look}`;
+    if (wasRunning && !isRunning) finished?.();
+    wasRunning = isRunning;
     const findings = run.findings ?? [];
     more.hidden = findings.length === 0;
     if (more.dataset.count !== String(findings.length)) {
@@ -112,6 +124,7 @@ export function job({ title, text, action = 'Start', read, start, stop, ended = 
         findings.length > SHOWN && h('p', { class: 'soft' }, `The first ${SHOWN} are shown.`),
       );
     }
+    clearTimeout(timer);
     if (isRunning) timer = setTimeout(draw, OFTEN);
   }
   signal.addEventListener('abort', () => clearTimeout(timer));

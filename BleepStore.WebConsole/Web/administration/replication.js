@@ -7,12 +7,7 @@ import { group, nothing } from '../panels/panels.js';
 import { figures, live, verdict } from './overview.js';
 
 const PAGE_SIZE = 100;
-const STATES = {
-  scanning: ['', 'search', 'Backfilling'],
-  failing: ['bad', 'alert', 'Failing'],
-  outage: ['bad', 'alert', 'Destination unavailable'],
-  paused: ['warn', 'alert', 'Paused'],
-};
+const LOOKS = { good: ['good', 'check'], working: ['', 'refresh'], error: ['bad', 'alert'] };
 
 export function replication({ admin, signal }, bucket) {
   const path = `/admin/buckets/${encodeURIComponent(bucket)}/replication`;
@@ -119,42 +114,17 @@ export function replication({ admin, signal }, bucket) {
   return live(load, render, signal);
 }
 
-/** "Up to date" needs a recovery point, an empty backlog, no key that differs and nothing left out. */
-function headline(status) {
-  const { state, reason, recovery_point: point, pending, rechecks, left_out: leftOut, differing } = status;
-  if (state === 'failing' && point)
-    return verdict(
-      ...STATES.failing,
-      'Failed changes are retried automatically. They hold back the recovery point until they arrive.',
-    );
-  if (state !== 'active') return verdict(...(STATES[state] ?? ['warn', 'alert', state]), reason);
-  if (reason || !point) return verdict('warn', 'alert', point ? 'Needs attention' : 'Recovery point unknown', reason);
-  if (differing > 0)
-    return verdict(
-      'warn',
-      'alert',
-      `${differingKeys(status)} ${differing === 1 ? 'differs' : 'differ'}`,
-      'The destination will not catch up by itself.',
-    );
-  if (pending + rechecks > 0)
-    return verdict('', 'refresh', 'Replicating', 'Changes made after the recovery point are being sent.');
-  if (!status.is_up_to_date)
-    return verdict('', 'search', 'Checking existing files', 'Files that are older than the rules may be missing.');
-  return leftOut > 0
-    ? verdict('warn', 'alert', 'Some versions were left out', 'Both sites have the same current files.')
-    : verdict(
-        'good',
-        'check',
-        'Up to date',
-        'Both sites have the same current files, for every key that the rules match.',
-      );
+/** The server gives the verdict. One of an earlier release gives none, which must not look good. */
+function headline({ verdict: given, reason }) {
+  const { level, title, detail } = given ?? { title: 'Unknown', detail: reason };
+  return verdict(...(LOOKS[level] ?? ['warn', 'alert']), title, detail);
 }
 
 const differingKeys = status =>
   (status.is_surveying || status.has_more_differing ? atLeast : count)(status.differing, 'key');
 
 function totals(status, time) {
-  const point = status.recovery_point && new Date(status.recovery_point),
+  const point = !status.is_disabled && status.recovery_point && new Date(status.recovery_point),
     lag = point && (new Date(time) - point) / 1000;
   const notes = [
     (status.is_counted || status.pending > 0) && bytes(status.pending_bytes),
@@ -167,7 +137,12 @@ function totals(status, time) {
       : ['Recovery point', 'Unknown', undefined, 'warn'],
     ['Backlog', (status.is_counted ? count : atLeast)(status.pending, 'change'), notes.filter(Boolean).join(', ')],
     ['Failed', count(status.failed, 'change'), undefined, status.failed > 0 ? 'bad' : ''],
-    ['Differing', differingKeys(status), undefined, status.differing > 0 ? 'warn' : ''],
+    [
+      'Differing',
+      status.is_disabled ? 'Unknown' : differingKeys(status),
+      undefined,
+      status.differing > 0 ? 'warn' : '',
+    ],
     ['Left out', count(status.left_out, 'version'), undefined, status.left_out > 0 ? 'warn' : ''],
     status.duplicates > 0 && [
       'Duplicates',

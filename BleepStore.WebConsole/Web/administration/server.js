@@ -7,8 +7,17 @@ import { badge, group, line, panels } from '../panels/panels.js';
 import { job } from './job.js';
 
 export function checks({ admin, session, signal }) {
-  const of = (name, run) => ({
-    read: async () => run(await admin('GET', `/admin/${name}`, { signal })),
+  const of = (name, runOf) => ({
+    async read() {
+      const run = runOf(await admin('GET', `/admin/${name}`, { signal }));
+      if (run.state !== 'done') return run;
+      const scope = await admin('GET', '/admin/check-scope', { signal }),
+        [nodes, command] = name === 'scrub' ? [scope.other_nodes, 'check --deep'] : [scope.other_replicas, 'check'];
+      const uncovered =
+        nodes.length > 0 &&
+        `These nodes were not checked: ${nodes.join(', ')}. To check every node, run "bleepstore ${command}".`;
+      return { ...run, uncovered };
+    },
     stop: () => admin('DELETE', `/admin/${name}`),
   });
   let scrubbed;
@@ -165,6 +174,8 @@ export async function backups({ admin, session, signal }) {
       job({
         session,
         title: 'Back up now',
+        // The schedule's row shows the time of the last backup.
+        finished: () => document.querySelectorAll('main .line').forEach(row => row.draw?.()),
         text: 'Creates a point-in-time snapshot of the store. Later backups copy only new data.',
         signal,
         start: session.has('server') ? start : startConfigured,

@@ -14,6 +14,7 @@ const words = {
     'Unknown or deactivated access key. Check it for typos. It may also have expired, or its user or account may be disabled.',
   InvalidObjectState: 'The file is archived. Choose Restore from archive first.',
   InvalidTag: 'A tag is too long or contains an invalid character.',
+  'KMS.NotFoundException': 'The server has no KMS key with this ID. Its keys are in encryption.kms.keys.',
   KeyTooLongError: 'That name is too long.',
   MetadataTooLarge: 'Metadata must not exceed 2 KiB in total.',
   NoSuchBucket: 'Bucket not found. It may have been deleted.',
