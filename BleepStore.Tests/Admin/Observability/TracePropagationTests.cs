@@ -65,7 +65,8 @@ public sealed class TracePropagationTests
         }
 
         var send = _spans.Single(span => span.Kind == ActivityKind.Producer);
-        var received = (await redis.ReadAsync("bleepstore", Token)).ShouldHaveSingleItem();
+        var events = await redis.ReadAsync("bleepstore", Token);
+        var received = events.Where(each => each.Type == "object.created").ShouldHaveSingleItem();
         received.TraceParent.ShouldBe(send.Id);
         JsonNode.Parse(received.Data)!["traceparent"]!.GetValue<string>().ShouldBe(send.ParentId);
         PathOf(send).ShouldMatch("^client > .* > PutObject > send queue$");
