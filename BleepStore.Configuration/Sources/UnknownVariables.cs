@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using BleepStore.Configuration.Reading;
 using BleepStore.Configuration.Sections;
@@ -77,7 +78,12 @@ internal static partial class UnknownVariables
     public static bool IsServiceVariable(string name) => ServiceVariable().IsMatch(name);
 
     // A policy variable such as ${aws:username} is no placeholder.
-    private static bool IsPlaceholder(string value) => Placeholder().IsMatch(value);
+    private static bool IsPlaceholder(string value) =>
+        value.StartsWith("${", StringComparison.Ordinal) && MatchesPlaceholder(value);
+
+    // An ordinary start must not load the assembly for regular expressions.
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static bool MatchesPlaceholder(string value) => Placeholder().IsMatch(value);
 
     private static bool IsInEffect(string name, SettingReader settings) =>
         name.StartsWith(EnvironmentSettings.Prefix, StringComparison.OrdinalIgnoreCase)
