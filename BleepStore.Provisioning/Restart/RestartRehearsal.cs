@@ -243,12 +243,13 @@ internal sealed class RestartRehearsal(
             }
         }
 
+        if (!hasOtherMaterial || options.Server.IsReadOnly)
+        {
+            return;
+        }
+
         var check = new KmsKeyCheck(Metadata, configured, TimeProvider.System);
-        if (
-            hasOtherMaterial
-            && !options.Server.IsReadOnly
-            && await check.FindConflictAsync(cancellationToken) is { } conflict
-        )
+        if (await check.FindConflictAsync(cancellationToken) is { } conflict)
         {
             _findings.Failures.Add(_step.Fail(conflict, starts: false));
         }

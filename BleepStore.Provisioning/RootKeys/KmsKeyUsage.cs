@@ -50,7 +50,8 @@ internal sealed class KmsKeyUsage(IMetadataStore metadata, KmsKeyRing keys)
                 Count(uses, record, bucket, name);
             }
 
-            if (++seen % RecordsPerRound == 0 && isEnough?.Invoke(uses) == true)
+            seen++;
+            if (seen % RecordsPerRound == 0 && isEnough?.Invoke(uses) == true)
             {
                 break;
             }

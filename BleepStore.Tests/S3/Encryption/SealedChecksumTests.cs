@@ -55,7 +55,7 @@ public sealed class SealedChecksumTests
         }
     }
 
-    private static async Task PutAsync(IAmazonS3 client, bool isCopied)
+    private static async Task PutAsync(AmazonS3Client client, bool isCopied)
     {
         await client.PutObjectAsync(
             new()
@@ -88,7 +88,7 @@ public sealed class SealedChecksumTests
         }
     }
 
-    private static async Task UploadAsync(IAmazonS3 client)
+    private static async Task UploadAsync(AmazonS3Client client)
     {
         var upload = await client.InitiateMultipartUploadAsync(
             new()
