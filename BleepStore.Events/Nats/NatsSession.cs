@@ -105,13 +105,16 @@ internal sealed class NatsSession : IAsyncDisposable
             return;
         }
 
-        if (error.Error.Contains("$JS.API.", StringComparison.Ordinal))
-        {
-            _apiViolation.TrySetResult(error.Error);
-        }
-        else
+        var isApiRequest = error.Error.Contains("$JS.API.", StringComparison.Ordinal);
+        if (!isApiRequest)
         {
             _violation = error.Error;
+        }
+
+        // Without its subscription, the client gets no response from the API either.
+        if (isApiRequest || error.Error.Contains("for Subscription", StringComparison.Ordinal))
+        {
+            _apiViolation.TrySetResult(error.Error);
         }
     }
 

@@ -116,11 +116,6 @@ internal sealed class NatsSink : IConnectedSink
             await session.OpenAsync(_stream, cancellationToken);
             return session;
         }
-        catch (OperationCanceledException) when (session.Violation is { } violation)
-        {
-            await session.DisposeAsync();
-            throw new InvalidOperationException(DescribeViolation(violation));
-        }
         catch
         {
             await session.DisposeAsync();
@@ -128,13 +123,11 @@ internal sealed class NatsSink : IConnectedSink
         }
     }
 
-    private static string DescribeViolation(string violation) => $"this user lacks a permission ({violation})";
-
     // If a connection fails before the NATS server responds, the NATS client logs the cause but omits it from the exception.
     private static string Describe(Exception exception, NatsSession? session) =>
         exception switch
         {
-            _ when session?.Violation is { } violation => DescribeViolation(violation),
+            _ when session?.Violation is { } violation => $"this user lacks a permission ({violation})",
             OperationCanceledException => session is { IsOpen: false }
                 ? "the connection was lost"
                 : "the request timed out",

@@ -196,7 +196,8 @@ public sealed class NatsSinkTests(SharedBrokers brokers) : EventSinkContract(bro
     {
         using var file = new TemporaryFile(
             DeclareUser(
-                "'bleepstore.>', '$JS.API.STREAM.NAMES', '$JS.API.STREAM.CREATE.bleepstore', '$JS.API.STREAM.INFO.bleepstore', '$JS.API.STREAM.UPDATE.bleepstore'"
+                "'bleepstore.>', '$JS.API.STREAM.NAMES', '$JS.API.STREAM.CREATE.bleepstore', "
+                    + "'$JS.API.STREAM.INFO.bleepstore', '$JS.API.STREAM.UPDATE.bleepstore'"
             )
         );
         await using var broker = await NatsBroker.StartAsync(Token, "--config", file.Path);
