@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 namespace BleepStore.Cluster;
 
 /// <summary>The state that a node reports about itself.</summary>
-public sealed record ClusterNodeHealth
+internal sealed record ClusterNodeHealth
 {
     /// <summary>True if the node can serve requests.</summary>
     public bool IsReady { get; init; }
@@ -46,7 +46,7 @@ internal sealed record RolloutState(string Revision, bool IsHeld);
 /// The state of one node's shards. A blob is the data of an object or part. A shard is a full replica of a blob, or one piece of an
 /// erasure-coded blob.
 /// </summary>
-public sealed record ClusterReplicaHealth
+internal sealed record ClusterReplicaHealth
 {
     /// <summary>
     /// True while the node is checking its disks for absent shards, or while <see cref="Missing"/> or <see cref="Corrupt"/> is greater than

@@ -9,7 +9,7 @@ namespace BleepStore.Cluster;
 /// <param name="Id">The node ID.</param>
 /// <param name="Host">The host that other nodes connect to.</param>
 /// <param name="Port">The peer API port. The next two ports are etcd's peer and client ports.</param>
-public sealed record ClusterPeer(string Id, string Host, int Port)
+internal sealed record ClusterPeer(string Id, string Host, int Port)
 {
     /// <summary>The offset of etcd's peer port from <see cref="Port"/>.</summary>
     internal const int EtcdPeerPort = 1;
@@ -33,7 +33,7 @@ public sealed record ClusterPeer(string Id, string Host, int Port)
 }
 
 /// <summary>The cluster configuration of the local node.</summary>
-public sealed record ClusterSettings
+internal sealed record ClusterSettings
 {
     /// <summary>The local node.</summary>
     public required ClusterPeer Self { get; init; }

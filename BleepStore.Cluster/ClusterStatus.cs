@@ -11,7 +11,7 @@ namespace BleepStore.Cluster;
 /// </param>
 /// <param name="AppliedIndex">The last log index that the node has applied.</param>
 /// <param name="MetadataBytes">The size of the node's metadata replica.</param>
-public sealed record ClusterNodeStatus(string Id, string Addr, string State, ulong AppliedIndex, long MetadataBytes)
+internal sealed record ClusterNodeStatus(string Id, string Addr, string State, ulong AppliedIndex, long MetadataBytes)
 {
     internal const string Member = "member";
 
@@ -36,7 +36,7 @@ public sealed record ClusterNodeStatus(string Id, string Addr, string State, ulo
 /// <param name="Term">The Raft term.</param>
 /// <param name="CommitIndex">The last log index committed by a quorum.</param>
 /// <param name="Nodes">All members.</param>
-public sealed record ClusterStatus(
+internal sealed record ClusterStatus(
     string NodeId,
     string? LeaderId,
     ulong Term,
@@ -80,9 +80,9 @@ public sealed record ClusterStatus(
 /// <param name="Bytes">The file size.</param>
 /// <param name="Term">The Raft term when the snapshot was taken.</param>
 /// <param name="Index">The node's applied index just before the snapshot was taken.</param>
-public sealed record ClusterSnapshot(string Path, long Bytes, ulong Term, ulong Index);
+internal sealed record ClusterSnapshot(string Path, long Bytes, ulong Term, ulong Index);
 
 /// <summary>The result of a request to remove a node.</summary>
 /// <param name="State"><c>removed</c>, or <c>copying</c> if replication is still in progress and the request must be repeated.</param>
 /// <param name="WaitingFor">The nodes that are still replicating.</param>
-public sealed record ClusterRemoval(string State, ImmutableArray<string> WaitingFor);
+internal sealed record ClusterRemoval(string State, ImmutableArray<string> WaitingFor);

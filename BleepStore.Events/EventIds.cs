@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 namespace BleepStore.Events;
 
 /// <summary>Generates time-ordered event ids: <c>evt_</c> followed by a ULID (https://github.com/ulid/spec).</summary>
-public static class EventIds
+internal static class EventIds
 {
     private const string Digits = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
     private const string Prefix = "evt_";

@@ -1,7 +1,7 @@
 namespace BleepStore.Events;
 
 /// <summary>An event formatted for delivery to a broker.</summary>
-public sealed record EventMessage
+internal sealed record EventMessage
 {
     /// <summary>The event id. It is stable across redeliveries, so consumers can use it to deduplicate.</summary>
     public required string Id { get; init; }

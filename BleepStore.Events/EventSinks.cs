@@ -11,7 +11,7 @@ namespace BleepStore.Events;
 /// The registry of supported sink kinds. A sink publishes events to a broker or webhook. To add a kind, create a folder for it and list it
 /// here.
 /// </summary>
-public static class EventSinks
+internal static class EventSinks
 {
     public static readonly ImmutableArray<SinkKind> All =
     [
@@ -34,7 +34,11 @@ public static class EventSinks
 /// <c>ConnectionStrings__redis</c>.
 /// </param>
 /// <param name="Create">Creates a sink without connecting.</param>
-public sealed record SinkKind(string Name, ImmutableArray<SinkSetting> Settings, Func<SinkSettings, IEventSink> Create)
+internal sealed record SinkKind(
+    string Name,
+    ImmutableArray<SinkSetting> Settings,
+    Func<SinkSettings, IEventSink> Create
+)
 {
     /// <summary>The reason this kind is unavailable in the current build, or null if it is available.</summary>
     public string? Missing { get; init; }
@@ -54,7 +58,7 @@ public sealed record SinkKind(string Name, ImmutableArray<SinkSetting> Settings,
 /// <param name="Default">The default value, if any.</param>
 /// <param name="Allowed">A description of the valid values, used after "must be" in error messages.</param>
 /// <param name="IsValid">Validates a value.</param>
-public sealed record SinkSetting(string Name, string? Default, string Allowed, Func<string, bool> IsValid)
+internal sealed record SinkSetting(string Name, string? Default, string Allowed, Func<string, bool> IsValid)
 {
     public bool IsRequired { get; init; }
 
@@ -94,7 +98,7 @@ internal sealed record SinkSettingError(string Setting, string Reason);
 internal sealed record SinkSettingWarning(string Setting, string Text);
 
 /// <summary>The validated settings of a sink, with defaults applied.</summary>
-public sealed class SinkSettings(IReadOnlyDictionary<string, string> values)
+internal sealed class SinkSettings(IReadOnlyDictionary<string, string> values)
 {
     /// <summary>The value, or null if it is not set and has no default.</summary>
     public string? this[string name] => values.GetValueOrDefault(name);

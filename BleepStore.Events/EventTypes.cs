@@ -6,7 +6,7 @@ namespace BleepStore.Events;
 /// The event types of BleepStore's own event format, as opposed to S3 notifications. The values are persisted and sent to consumers, so
 /// they must not change.
 /// </summary>
-public static class EventTypes
+internal static class EventTypes
 {
     public const string BucketCreated = "bucket.created";
     public const string BucketDeleted = "bucket.deleted";

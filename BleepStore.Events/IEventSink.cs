@@ -4,7 +4,7 @@ namespace BleepStore.Events;
 /// Publishes events to a broker or webhook. All members are thread-safe. Callers publish messages with the same subject (bucket and key)
 /// one at a time, and messages with different subjects concurrently.
 /// </summary>
-public interface IEventSink : IAsyncDisposable
+internal interface IEventSink : IAsyncDisposable
 {
     /// <summary>
     /// Publishes a message and waits for the strongest acknowledgment that the broker offers, connecting or reconnecting as needed.
@@ -24,11 +24,11 @@ internal interface IConnectedSink : IEventSink
 }
 
 /// <summary>Thrown when a broker rejects a specific message.</summary>
-public sealed class EventRefusedException(string message, Exception? innerException = null)
+internal sealed class EventRefusedException(string message, Exception? innerException = null)
     : Exception(message, innerException);
 
 /// <summary>Thrown when a broker cannot currently accept any messages. The exception message must not contain secrets.</summary>
-public sealed class EventSinkUnavailableException(string message, Exception? innerException = null)
+internal sealed class EventSinkUnavailableException(string message, Exception? innerException = null)
     : Exception(message, innerException)
 {
     /// <summary>How long the broker asked publishers to wait, or null to use the normal backoff.</summary>

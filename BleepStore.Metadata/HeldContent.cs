@@ -7,7 +7,7 @@ namespace BleepStore.Metadata;
 /// The data that a reader has pinned. Garbage collection must not delete pinned data. A reader can pin individual blobs (including small
 /// ones stored in the metadata), completed uploads with their part lists, or all blobs that match a predicate.
 /// </summary>
-public sealed record HeldContent
+internal sealed record HeldContent
 {
     /// <summary>Pins nothing.</summary>
     public static readonly HeldContent None = new();
@@ -44,7 +44,7 @@ public sealed record HeldContent
 }
 
 /// <summary>A snapshot of the data that all readers have pinned. See <see cref="ReaderRegistry.Held"/>.</summary>
-public sealed class HeldContents
+internal sealed class HeldContents
 {
     internal static readonly HeldContents None = new();
 

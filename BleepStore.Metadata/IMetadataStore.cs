@@ -10,7 +10,7 @@ namespace BleepStore.Metadata;
 /// partially applied command. Each command has a sequence number. If <see cref="PublishedSequence"/> is N when a query starts, the query
 /// sees every command up to N.
 /// </summary>
-public interface IMetadataStore : IAsyncDisposable
+internal interface IMetadataStore : IAsyncDisposable
 {
     /// <summary>The engine name, such as <c>sqlite</c> or <c>memory</c>.</summary>
     string Engine { get; }
@@ -363,9 +363,9 @@ public interface IMetadataStore : IAsyncDisposable
 /// <param name="Buckets">Buckets.</param>
 /// <param name="Objects">Current objects.</param>
 /// <param name="Bytes">The logical size of all versions, including noncurrent ones.</param>
-public readonly record struct StoreCounters(long Buckets, long Objects, long Bytes);
+internal readonly record struct StoreCounters(long Buckets, long Objects, long Bytes);
 
 /// <summary>The progress of a store's writes.</summary>
 /// <param name="LatestSequence">The highest sequence number of any committed command.</param>
 /// <param name="Changes">A number that increases with every commit.</param>
-public readonly record struct StoreActivity(long LatestSequence, long Changes);
+internal readonly record struct StoreActivity(long LatestSequence, long Changes);

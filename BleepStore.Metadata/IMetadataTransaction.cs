@@ -8,7 +8,7 @@ namespace BleepStore.Metadata;
 /// The row operations that an engine provides to commands. Only one thread uses a transaction, and the transaction sees its own writes. A
 /// command that rejects a request must not write anything.
 /// </summary>
-public interface IMetadataTransaction
+internal interface IMetadataTransaction
 {
     /// <summary>The current command's sequence number. If the command writes nothing, the next command reuses the number.</summary>
     long Sequence { get; }
@@ -310,7 +310,7 @@ public interface IMetadataTransaction
 /// </param>
 /// <param name="Order">The unique timestamp that the store assigned to the write.</param>
 /// <param name="Outcome">The original result.</param>
-public sealed record RememberedOperation(
+internal sealed record RememberedOperation(
     ReadOnlyMemory<byte> Id,
     ReadOnlyMemory<byte> Fingerprint,
     long Order,

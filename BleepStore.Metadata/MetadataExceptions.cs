@@ -1,11 +1,11 @@
 namespace BleepStore.Metadata;
 
 /// <summary>Thrown when the metadata store is out of space. The command was not applied. Maps to HTTP 507.</summary>
-public sealed class MetadataFullException(string message, Exception? innerException = null)
+internal sealed class MetadataFullException(string message, Exception? innerException = null)
     : IOException(message, innerException);
 
 /// <summary>Thrown when the metadata engine is overloaded. The command was not applied. Maps to the S3 SlowDown error.</summary>
-public sealed class MetadataBusyException(string message) : IOException(message);
+internal sealed class MetadataBusyException(string message) : IOException(message);
 
 /// <summary>Thrown when the metadata engine fails or is unreachable.</summary>
 /// <param name="message">What failed.</param>
@@ -14,8 +14,11 @@ public sealed class MetadataBusyException(string message) : IOException(message)
 /// may refer to that data.
 /// </param>
 /// <param name="innerException">The engine's error.</param>
-public sealed class MetadataUnavailableException(string message, bool outcomeUnknown, Exception? innerException = null)
-    : IOException(message, innerException)
+internal sealed class MetadataUnavailableException(
+    string message,
+    bool outcomeUnknown,
+    Exception? innerException = null
+) : IOException(message, innerException)
 {
     /// <summary>True when the command may have been applied.</summary>
     public bool OutcomeUnknown { get; } = outcomeUnknown;
@@ -40,7 +43,7 @@ public sealed class MetadataUnavailableException(string message, bool outcomeUnk
 }
 
 /// <summary>Thrown when metadata is corrupt, unrecognized or from a newer release. At startup, the server prints the message and exits.</summary>
-public sealed class MetadataFormatException(string message) : Exception(message)
+internal sealed class MetadataFormatException(string message) : Exception(message)
 {
     /// <summary>True if the database was opened in read-only mode and does not contain a BleepStore store yet.</summary>
     internal bool IsEmptyDatabase { get; init; }

@@ -4,7 +4,7 @@ namespace BleepStore.Metadata;
 /// Controls whether the current async flow accepts stale reads. If it does, a metadata engine that has a local replica reads from that
 /// replica, even if the cluster has no quorum. Other engines ignore the setting.
 /// </summary>
-public static class ReadConsistency
+internal static class ReadConsistency
 {
     private static readonly AsyncLocal<bool> Local = new();
 

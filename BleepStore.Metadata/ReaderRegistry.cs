@@ -31,7 +31,7 @@ namespace BleepStore.Metadata;
 /// of blobs that a predicate pins.
 /// </para>
 /// </summary>
-public sealed class ReaderRegistry
+internal sealed class ReaderRegistry
 {
     private const int MaxReportedPins = 2000;
 
@@ -179,7 +179,7 @@ public sealed class ReaderRegistry
 /// this sequence.
 /// </param>
 /// <param name="Servers">The other servers.</param>
-public sealed record ReadersElsewhere(long AsOf, ImmutableArray<ServerRecord> Servers)
+internal sealed record ReadersElsewhere(long AsOf, ImmutableArray<ServerRecord> Servers)
 {
     /// <summary>The other servers no longer need data deleted at or before this sequence, unless they have pinned it explicitly.</summary>
     public long Oldest => Servers.Aggregate(AsOf, static (oldest, server) => Math.Min(oldest, server.OldestSequence));

@@ -6,4 +6,4 @@ namespace BleepStore.Metadata;
 /// </summary>
 /// <param name="Earliest">The earlier time. Use it to decide whether a waiting period has ended.</param>
 /// <param name="Latest">The later time. Use it to record the start of a waiting period, so that clock skew cannot shorten the wait.</param>
-public readonly record struct TimeBounds(DateTimeOffset Earliest, DateTimeOffset Latest);
+internal readonly record struct TimeBounds(DateTimeOffset Earliest, DateTimeOffset Latest);

@@ -12,7 +12,7 @@ namespace BleepStore.ServiceDefaults;
 /// <param name="checks">Runs the registered checks.</param>
 /// <param name="isReady">Returns true between the end of startup and the beginning of shutdown.</param>
 /// <param name="isEnabled">If false, <c>/health</c> runs no checks and the other two endpoints respond with 404.</param>
-public sealed class HealthEndpoints(HealthMonitor checks, Func<bool> isReady, bool isEnabled)
+internal sealed class HealthEndpoints(HealthMonitor checks, Func<bool> isReady, bool isEnabled)
 {
     /// <summary>Writes additional top-level properties of the <c>/health</c> response.</summary>
     internal Func<Utf8JsonWriter, CancellationToken, Task>? WriteSummaryAsync { get; init; }

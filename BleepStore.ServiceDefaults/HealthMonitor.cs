@@ -10,7 +10,7 @@ namespace BleepStore.ServiceDefaults;
 /// class lets concurrent callers share one run and caches the report for one second. It also times out a check that ignores cancellation,
 /// and logs a result only when it changes.
 /// </summary>
-public sealed class HealthMonitor(
+internal sealed class HealthMonitor(
     IOptions<HealthCheckServiceOptions> options,
     IServiceScopeFactory scopes,
     TimeProvider time,

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Hosting;
 namespace BleepStore.ServiceDefaults;
 
 /// <summary>Registers the services common to all BleepStore processes.</summary>
-public static class ServiceDefaultsExtensions
+internal static class ServiceDefaultsExtensions
 {
     /// <summary>
     /// Adds health checks, and exports traces, metrics and logs over OTLP. Each of these three signals is exported only if it has an

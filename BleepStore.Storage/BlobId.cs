@@ -8,7 +8,7 @@ namespace BleepStore.Storage;
 /// number (8 bytes). A boot is one run of a server, from start to exit. Ids are never reused.
 /// </summary>
 /// <param name="Value">The 16 bytes as a big-endian number: node in the top 32 bits, then boot, then sequence.</param>
-public readonly record struct BlobId(UInt128 Value) : IComparable<BlobId>
+internal readonly record struct BlobId(UInt128 Value) : IComparable<BlobId>
 {
     private const int TagShift = 96;
     private const int ShardShift = 112;

@@ -3,7 +3,7 @@ namespace BleepStore.Storage;
 /// <summary>Generates the blob ids of one boot (one run of a server, from start to exit). Thread safe.</summary>
 /// <param name="node">The node number. All servers use 0.</param>
 /// <param name="boot">The boot number, which must already be stored durably (see <see cref="Local.StorageRoot.Claim"/>).</param>
-public sealed class BlobIdSource(uint node, uint boot)
+internal sealed class BlobIdSource(uint node, uint boot)
 {
     private volatile Series _series = new(boot, 0);
 

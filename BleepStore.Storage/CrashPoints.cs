@@ -1,14 +1,14 @@
 namespace BleepStore.Storage;
 
 /// <summary>Lets recovery tests terminate the process between two specific steps of a write.</summary>
-public interface ICrashPoints
+internal interface ICrashPoints
 {
     /// <summary>Called after the named step completes. Thread-safe; a no-op in production.</summary>
     void Hit(string name);
 }
 
 /// <summary>The no-op implementation used in production.</summary>
-public sealed class NoCrashPoints : ICrashPoints
+internal sealed class NoCrashPoints : ICrashPoints
 {
     private NoCrashPoints() { }
 
@@ -19,7 +19,7 @@ public sealed class NoCrashPoints : ICrashPoints
 }
 
 /// <summary>The names that storage backends pass to <see cref="ICrashPoints.Hit"/>, in execution order.</summary>
-public static class BlobCrashPoints
+internal static class BlobCrashPoints
 {
     /// <summary>The data is written but not synced.</summary>
     public const string Written = "blob.written";

@@ -7,7 +7,7 @@ namespace BleepStore.Storage;
 /// <param name="Key">The destination object key. Never used in a local path.</param>
 /// <param name="Id">A new, unused blob id.</param>
 /// <param name="IsPart">True for a part of a multipart upload.</param>
-public readonly record struct BlobAddress(string Bucket, string Key, BlobId Id, bool IsPart = false)
+internal readonly record struct BlobAddress(string Bucket, string Key, BlobId Id, bool IsPart = false)
 {
     /// <summary>Whether BleepStore has encrypted the data, making it unreadable to other programs.</summary>
     public bool IsEncrypted { get; init; }
@@ -28,13 +28,13 @@ public readonly record struct BlobAddress(string Bucket, string Key, BlobId Id, 
 /// <param name="Locator">A backend-specific location, or empty if the id is sufficient.</param>
 /// <param name="Length">The data length in bytes.</param>
 /// <param name="StoredLength">The size at the backend in bytes, including checksums and headers.</param>
-public readonly record struct StoredBlob(BlobId Id, string Backend, string Locator, long Length, long StoredLength);
+internal readonly record struct StoredBlob(BlobId Id, string Backend, string Locator, long Length, long StoredLength);
 
 /// <summary>
 /// Stores immutable blobs. A write that has not returned may leave a blob in the listing after a crash, but a read never returns partial
 /// data. All members are thread-safe.
 /// </summary>
-public interface IObjectStorage : IAsyncDisposable
+internal interface IObjectStorage : IAsyncDisposable
 {
     /// <summary>The <see cref="StoredBlob.Backend"/> value for this backend.</summary>
     string Name { get; }
@@ -111,11 +111,11 @@ public interface IObjectStorage : IAsyncDisposable
 }
 
 /// <summary>Thrown when the storage backend is out of space. Maps to HTTP 507.</summary>
-public sealed class StorageFullException(string message, Exception? innerException = null)
+internal sealed class StorageFullException(string message, Exception? innerException = null)
     : IOException(message, innerException);
 
 /// <summary>Thrown when the storage provider is unavailable. Maps to HTTP 503.</summary>
-public sealed class StorageUnavailableException(
+internal sealed class StorageUnavailableException(
     string message,
     bool isThrottled = false,
     Exception? innerException = null
@@ -140,7 +140,7 @@ public sealed class StorageUnavailableException(
 }
 
 /// <summary>Thrown when a stored blob fails checksum verification, is truncated, is missing, or is on a bad sector.</summary>
-public sealed class BlobCorruptException(BlobId blob, string detail, bool isAbsent = false)
+internal sealed class BlobCorruptException(BlobId blob, string detail, bool isAbsent = false)
     : IOException($"Blob {blob} is corrupt: {detail}")
 {
     /// <summary>A description of the corruption, without the blob id.</summary>

@@ -9,7 +9,7 @@ using BleepStore.Metadata.Files;
 namespace BleepStore.Cluster.Members;
 
 /// <summary>Provides mutual TLS between nodes. Each node derives the same CA key from the cluster secret and issues its own certificate at startup.</summary>
-public sealed class ClusterCertificates : IDisposable
+internal sealed class ClusterCertificates : IDisposable
 {
     private const int ScalarBytes = 32;
     private static readonly TimeSpan Lifetime = TimeSpan.FromDays(3650);

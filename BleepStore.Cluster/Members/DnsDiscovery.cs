@@ -7,7 +7,7 @@ namespace BleepStore.Cluster.Members;
 /// <param name="Port">The peer API port of every node.</param>
 /// <param name="Machines">The number of nodes required to bootstrap the cluster.</param>
 /// <param name="RefreshInterval">The interval between DNS lookups while the node waits to find its peers.</param>
-public sealed record DnsDiscovery(string Name, int Port, int Machines, TimeSpan RefreshInterval)
+internal sealed record DnsDiscovery(string Name, int Port, int Machines, TimeSpan RefreshInterval)
 {
     /// <summary>Resolves a name. Tests replace this.</summary>
     internal Func<string, CancellationToken, Task<IPAddress[]>> Resolve { get; init; } =

@@ -1,7 +1,7 @@
 namespace BleepStore.Events.Dispatch;
 
 /// <summary>The policy for a full outbox. The outbox is the queue of undelivered events in the metadata store.</summary>
-public enum FullOutbox
+internal enum FullOutbox
 {
     /// <summary>Reject requests that would produce events until the outbox has capacity. No events are lost.</summary>
     Block,
@@ -14,7 +14,7 @@ public enum FullOutbox
 }
 
 /// <summary>Event delivery settings.</summary>
-public sealed record DispatchSettings
+internal sealed record DispatchSettings
 {
     /// <summary>The maximum number of delivery attempts for an event that its target rejects.</summary>
     public int MaxAttempts { get; init; } = 5;
@@ -32,7 +32,7 @@ public sealed record DispatchSettings
 /// <summary>A named destination for events.</summary>
 /// <param name="Name">The name that identifies the target in its queued events.</param>
 /// <param name="Sink">The sink that publishes the events.</param>
-public sealed record EventTarget(string Name, IEventSink Sink)
+internal sealed record EventTarget(string Name, IEventSink Sink)
 {
     /// <summary>Returns whether new events are being produced for this target. If not, only its existing backlog is delivered.</summary>
     public Func<bool> IsTold { get; init; } = () => true;
@@ -48,7 +48,7 @@ public sealed record EventTarget(string Name, IEventSink Sink)
 }
 
 /// <summary>Receives delivery notifications for logs and metrics. Implementations must be thread-safe and fast.</summary>
-public interface IDispatchObserver
+internal interface IDispatchObserver
 {
     /// <summary>A target acknowledged an event.</summary>
     void Delivered(string target, TimeSpan sinceItHappened);

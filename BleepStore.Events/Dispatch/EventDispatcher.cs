@@ -9,7 +9,7 @@ namespace BleepStore.Events.Dispatch;
 /// <summary>The dependencies shared by the event dispatchers.</summary>
 /// <param name="Metadata">The store that contains the outbox, the queue of undelivered events.</param>
 /// <param name="Formatter">Converts outbox rows to messages.</param>
-public sealed record DispatchContext(
+internal sealed record DispatchContext(
     IMetadataStore Metadata,
     EventFormatter Formatter,
     DispatchSettings Settings,
@@ -28,7 +28,7 @@ public sealed record DispatchContext(
 /// Delivers the events in the outbox (the queue of undelivered events) to each target independently. An unavailable target does not affect
 /// other targets. It affects S3 requests only when its backlog is full.
 /// </summary>
-public sealed class EventDispatcher : IAsyncDisposable
+internal sealed class EventDispatcher : IAsyncDisposable
 {
     // The backlog is counted periodically, not for each write, so a burst can exceed queue.max_pending.
     private static readonly TimeSpan CountInterval = TimeSpan.FromMilliseconds(500);

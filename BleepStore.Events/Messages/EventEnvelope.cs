@@ -5,7 +5,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Events.Messages;
 
 /// <summary>Serializes bucket, upload and object events in BleepStore's own format, as opposed to the S3 notification format.</summary>
-public static class EventEnvelope
+internal static class EventEnvelope
 {
     private const string Source = "bleepstore";
 

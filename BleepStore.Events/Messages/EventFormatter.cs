@@ -7,7 +7,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Events.Messages;
 
 /// <summary>Converts rows of the outbox (the queue of undelivered events) to broker messages.</summary>
-public sealed class EventFormatter(S3EventRecord records)
+internal sealed class EventFormatter(S3EventRecord records)
 {
     // Messages are not embedded in HTML, so use relaxed escaping to keep names readable.
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };

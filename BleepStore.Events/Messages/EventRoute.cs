@@ -6,7 +6,7 @@ namespace BleepStore.Events.Messages;
 /// </summary>
 /// <param name="Target">The configured name of the broker or webhook that receives the event.</param>
 /// <param name="ConfigurationId">The bucket notification configuration id, or null for a native event.</param>
-public readonly record struct EventRoute(string Target, string? ConfigurationId)
+internal readonly record struct EventRoute(string Target, string? ConfigurationId)
 {
     /// <summary>Parses the output of <see cref="ToString"/>.</summary>
     public static EventRoute Parse(string text)

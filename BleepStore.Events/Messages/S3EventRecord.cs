@@ -10,7 +10,7 @@ namespace BleepStore.Events.Messages;
 /// </summary>
 /// <param name="region">The store's region.</param>
 /// <param name="hostId">Maps a request id to its <c>x-amz-id-2</c> response header.</param>
-public sealed class S3EventRecord(string region, Func<string, string> hostId)
+internal sealed class S3EventRecord(string region, Func<string, string> hostId)
 {
     /// <summary>The event sent to test a new notification configuration.</summary>
     public const string TestEvent = "s3:TestEvent";

@@ -8,7 +8,7 @@ namespace BleepStore.Metadata.Commands;
 /// policy that are attached together take effect at the same moment. Fails with <see cref="IdentityStatus.PartMissing"/> if a policy to
 /// attach or a group to join does not exist. IAM quotas do not apply.
 /// </summary>
-public sealed record ChangeAccess : IdentityChange
+internal sealed record ChangeAccess : IdentityChange
 {
     /// <summary>The managed policies to attach. Each entry has the policy's ARN and name. The name is null for a built-in policy.</summary>
     public ImmutableArray<(string Arn, string? Name)> Attach { get; init; } = [];
@@ -76,7 +76,7 @@ public sealed record ChangeAccess : IdentityChange
 /// <param name="Document">The policy document.</param>
 /// <param name="SourceDocument">The original MinIO policy that the document was translated from, or null if the two are identical.</param>
 /// <param name="Tags">The tags to add or overwrite.</param>
-public sealed record ReplacePolicyDocument(
+internal sealed record ReplacePolicyDocument(
     string Document,
     string? SourceDocument,
     ImmutableArray<KeyValuePair<string, string>> Tags
@@ -97,7 +97,7 @@ public sealed record ReplacePolicyDocument(
 }
 
 /// <summary>Updates an access key. Fails with <see cref="IdentityStatus.InUse"/> if the key has changed since the caller read it.</summary>
-public sealed record ReplaceAccessKey : MetadataCommand<IdentityStatus>
+internal sealed record ReplaceAccessKey : MetadataCommand<IdentityStatus>
 {
     /// <summary>The record that the caller read.</summary>
     public required CredentialRecord Before { get; init; }

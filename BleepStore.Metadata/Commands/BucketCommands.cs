@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>Creates a bucket unless the name is taken.</summary>
-public sealed record CreateBucket : MetadataCommand<WriteOutcome>
+internal sealed record CreateBucket : MetadataCommand<WriteOutcome>
 {
     /// <summary>The bucket; its id is assigned by the store.</summary>
     public required BucketRecord Bucket { get; init; }
@@ -30,7 +30,7 @@ public sealed record CreateBucket : MetadataCommand<WriteOutcome>
 }
 
 /// <summary>Deletes an empty bucket and queues its open uploads for garbage collection.</summary>
-public sealed record DeleteBucket : MetadataCommand<WriteOutcome>
+internal sealed record DeleteBucket : MetadataCommand<WriteOutcome>
 {
     public required string Bucket { get; init; }
 
@@ -68,7 +68,7 @@ public sealed record DeleteBucket : MetadataCommand<WriteOutcome>
 }
 
 /// <summary>Replaces the access control list of a bucket.</summary>
-public sealed record SetBucketAcl : MetadataCommand<WriteOutcome>
+internal sealed record SetBucketAcl : MetadataCommand<WriteOutcome>
 {
     public required string Bucket { get; init; }
 
@@ -94,7 +94,7 @@ public sealed record SetBucketAcl : MetadataCommand<WriteOutcome>
 }
 
 /// <summary>Enables or suspends versioning. A bucket cannot return to the unversioned state.</summary>
-public sealed record SetBucketVersioning : MetadataCommand<WriteOutcome>
+internal sealed record SetBucketVersioning : MetadataCommand<WriteOutcome>
 {
     /// <summary>The name in <see cref="BucketRecord.Configurations"/> of the <c>MfaDelete</c> value, which S3 returns once it has been set.</summary>
     internal const string MfaDeleteConfiguration = "mfa-delete";

@@ -7,7 +7,7 @@ namespace BleepStore.Metadata.Commands;
 /// <param name="Key">The key.</param>
 /// <param name="IfMatch">The unquoted ETag that the object must have, <c>*</c> for any ETag, or null for no condition.</param>
 /// <param name="VersionId">The version to delete permanently, or null to delete the key according to the bucket's versioning state.</param>
-public sealed record ObjectToDelete(string Key, string? IfMatch = null, string? VersionId = null)
+internal sealed record ObjectToDelete(string Key, string? IfMatch = null, string? VersionId = null)
 {
     /// <summary>If set, an existing object is deleted only if it has this size.</summary>
     public long? IfSize { get; init; }
@@ -31,7 +31,7 @@ public sealed record ObjectToDelete(string Key, string? IfMatch = null, string? 
 /// Deletes up to 1,000 keys or versions independently; a failed condition affects only its own entry. In a versioned bucket, an entry without a
 /// version id creates a delete marker. Deleting a missing key or version succeeds.
 /// </summary>
-public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome>>
+internal sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome>>
 {
     public required string Bucket { get; init; }
 

@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>Removes acknowledged events from the outbox, the queue of undelivered events.</summary>
-public sealed record AcknowledgeEvents : MetadataCommand<bool>
+internal sealed record AcknowledgeEvents : MetadataCommand<bool>
 {
     public required ImmutableArray<(long Sequence, int Ordinal)> Events { get; init; }
 
@@ -33,7 +33,7 @@ public sealed record AcknowledgeEvents : MetadataCommand<bool>
 }
 
 /// <summary>Moves events from the outbox to the dead-letter queue and returns the number moved.</summary>
-public sealed record GiveUpEvents : MetadataCommand<int>
+internal sealed record GiveUpEvents : MetadataCommand<int>
 {
     public required ImmutableArray<DeadLetter> Letters { get; init; }
 
@@ -74,7 +74,7 @@ public sealed record GiveUpEvents : MetadataCommand<int>
 /// Removes events from the dead-letter queue, and either discards them or returns them to their original positions in the outbox. Returns
 /// the number of events removed.
 /// </summary>
-public sealed record TakeDeadLetters : MetadataCommand<int>
+internal sealed record TakeDeadLetters : MetadataCommand<int>
 {
     public required ImmutableArray<(long Sequence, int Ordinal)> Letters { get; init; }
 
@@ -119,7 +119,7 @@ public sealed record TakeDeadLetters : MetadataCommand<int>
 /// Queues a new event for each listed object, skipping objects that have been overwritten or deleted. Returns the number of objects
 /// replayed.
 /// </summary>
-public sealed record TellAgain : MetadataCommand<int>
+internal sealed record TellAgain : MetadataCommand<int>
 {
     public required string Bucket { get; init; }
 

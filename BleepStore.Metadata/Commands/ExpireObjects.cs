@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>The lifecycle action to apply to an object version.</summary>
-public enum ExpirationKind
+internal enum ExpirationKind
 {
     /// <summary>Deletes the current object. In a versioned bucket, this creates a delete marker.</summary>
     Current,
@@ -20,7 +20,7 @@ public enum ExpirationKind
 /// <param name="Kind">The action to apply.</param>
 /// <param name="Version">The version as it was when the rules were evaluated.</param>
 /// <param name="KeptNewer">The number of newer noncurrent versions that must exist for this one to expire.</param>
-public sealed record Expiration(ExpirationKind Kind, ObjectRecord Version, int KeptNewer = 0)
+internal sealed record Expiration(ExpirationKind Kind, ObjectRecord Version, int KeptNewer = 0)
 {
     /// <summary>
     /// The version that triggered a rule that deletes all versions of a key, or null for other rules. The trigger is always the key's
@@ -36,7 +36,7 @@ public sealed record Expiration(ExpirationKind Kind, ObjectRecord Version, int K
 /// they were evaluated. Skips versions that were overwritten or retagged, are protected by Object Lock, are retained by
 /// NewerNoncurrentVersions, have yet to be replicated, or are under the <see cref="LeftOutHold"/>.
 /// </summary>
-public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome>>
+internal sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome>>
 {
     /// <summary>The name of the bucket configuration (S3 subresource) that holds the lifecycle rules.</summary>
     public const string Configuration = "lifecycle";

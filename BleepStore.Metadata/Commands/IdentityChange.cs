@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>A single change that <see cref="ChangeIdentity"/> applies to the current state of an identity.</summary>
-public abstract record IdentityChange
+internal abstract record IdentityChange
 {
     /// <summary>Returns the updated record or a failure status. May write other rows only after all checks pass.</summary>
     internal abstract (IdentityStatus Status, IdentityRecord Changed) Apply(
@@ -20,7 +20,7 @@ public abstract record IdentityChange
 /// <param name="Policy">The policy name.</param>
 /// <param name="Document">The policy document.</param>
 /// <param name="Limit">The maximum total length of the identity's inline policies, excluding whitespace.</param>
-public sealed record SetInlinePolicy(string Policy, string Document, int Limit) : IdentityChange
+internal sealed record SetInlinePolicy(string Policy, string Document, int Limit) : IdentityChange
 {
     // The limit does not count whitespace, so padding needs a limit of its own.
     private const int MaxWhitespace = 256 * 1024;
@@ -39,7 +39,7 @@ public sealed record SetInlinePolicy(string Policy, string Document, int Limit) 
 }
 
 /// <summary>Removes an inline policy.</summary>
-public sealed record RemoveInlinePolicy(string Policy) : IdentityChange
+internal sealed record RemoveInlinePolicy(string Policy) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(
         IMetadataTransaction transaction,
@@ -54,7 +54,7 @@ public sealed record RemoveInlinePolicy(string Policy) : IdentityChange
 /// <param name="Arn">The policy ARN.</param>
 /// <param name="PolicyName">The name of a customer managed policy, or null for a built-in policy.</param>
 /// <param name="Limit">The maximum number of attached policies.</param>
-public sealed record AttachPolicy(string Arn, string? PolicyName, int Limit) : IdentityChange
+internal sealed record AttachPolicy(string Arn, string? PolicyName, int Limit) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(
         IMetadataTransaction transaction,
@@ -97,7 +97,7 @@ public sealed record AttachPolicy(string Arn, string? PolicyName, int Limit) : I
 /// <summary>Detaches a managed policy.</summary>
 /// <param name="Arn">The policy ARN.</param>
 /// <param name="PolicyName">The name of a customer managed policy, or null for a built-in policy.</param>
-public sealed record DetachPolicy(string Arn, string? PolicyName) : IdentityChange
+internal sealed record DetachPolicy(string Arn, string? PolicyName) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(
         IMetadataTransaction transaction,
@@ -128,7 +128,7 @@ public sealed record DetachPolicy(string Arn, string? PolicyName) : IdentityChan
 }
 
 /// <summary>Adds a user to a group. Succeeds if the user is already a member.</summary>
-public sealed record JoinGroup(string Group, int Limit) : IdentityChange
+internal sealed record JoinGroup(string Group, int Limit) : IdentityChange
 {
     /// <summary>True if the membership comes from the directory. It must be true exactly for a directory group.</summary>
     internal bool IsDirectoryGroup { get; init; }
@@ -170,7 +170,7 @@ public sealed record JoinGroup(string Group, int Limit) : IdentityChange
 }
 
 /// <summary>Removes a user from a group. Succeeds if the user is not a member.</summary>
-public sealed record LeaveGroup(string Group) : IdentityChange
+internal sealed record LeaveGroup(string Group) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(
         IMetadataTransaction transaction,
@@ -199,7 +199,7 @@ public sealed record LeaveGroup(string Group) : IdentityChange
 }
 
 /// <summary>Replaces a role's trust policy.</summary>
-public sealed record SetDocument(string Document) : IdentityChange
+internal sealed record SetDocument(string Document) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(
         IMetadataTransaction transaction,
@@ -208,7 +208,7 @@ public sealed record SetDocument(string Document) : IdentityChange
 }
 
 /// <summary>Updates a role's description and maximum session duration. Null values are left unchanged.</summary>
-public sealed record SetRoleSettings(string? Description, int? MaxSessionSeconds) : IdentityChange
+internal sealed record SetRoleSettings(string? Description, int? MaxSessionSeconds) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(
         IMetadataTransaction transaction,
@@ -225,7 +225,7 @@ public sealed record SetRoleSettings(string? Description, int? MaxSessionSeconds
 }
 
 /// <summary>Adds tags, overwriting any with the same keys.</summary>
-public sealed record SetIdentityTags(ImmutableArray<KeyValuePair<string, string>> Tags, int Limit) : IdentityChange
+internal sealed record SetIdentityTags(ImmutableArray<KeyValuePair<string, string>> Tags, int Limit) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(
         IMetadataTransaction transaction,
@@ -245,7 +245,7 @@ public sealed record SetIdentityTags(ImmutableArray<KeyValuePair<string, string>
 }
 
 /// <summary>Removes tags, ignoring keys that do not exist.</summary>
-public sealed record RemoveIdentityTags(ImmutableArray<string> Names) : IdentityChange
+internal sealed record RemoveIdentityTags(ImmutableArray<string> Names) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(
         IMetadataTransaction transaction,

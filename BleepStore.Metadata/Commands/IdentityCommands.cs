@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>Creates a user, group, role or managed policy unless the name is taken.</summary>
-public sealed record CreateIdentity : MetadataCommand<IdentityStatus>
+internal sealed record CreateIdentity : MetadataCommand<IdentityStatus>
 {
     public required IdentityRecord Identity { get; init; }
 
@@ -32,7 +32,7 @@ public sealed record CreateIdentity : MetadataCommand<IdentityStatus>
 }
 
 /// <summary>Applies an <see cref="IdentityChange"/> to a user, group, role or managed policy.</summary>
-public sealed record ChangeIdentity : MetadataCommand<IdentityStatus>
+internal sealed record ChangeIdentity : MetadataCommand<IdentityStatus>
 {
     public required string AccountId { get; init; }
 
@@ -64,7 +64,7 @@ public sealed record ChangeIdentity : MetadataCommand<IdentityStatus>
 }
 
 /// <summary>Changes the name or path of a user or group and updates all references to it.</summary>
-public sealed record RenameIdentity : MetadataCommand<IdentityStatus>
+internal sealed record RenameIdentity : MetadataCommand<IdentityStatus>
 {
     public required string AccountId { get; init; }
 
@@ -130,7 +130,7 @@ public sealed record RenameIdentity : MetadataCommand<IdentityStatus>
 /// Deletes a user, group, role or managed policy. Fails with <see cref="IdentityStatus.InUse"/> if the identity still has policies, access
 /// keys, group memberships or members, or if it is a policy that is still attached.
 /// </summary>
-public sealed record DeleteIdentity : MetadataCommand<IdentityStatus>
+internal sealed record DeleteIdentity : MetadataCommand<IdentityStatus>
 {
     public required string AccountId { get; init; }
 
@@ -170,7 +170,7 @@ public sealed record DeleteIdentity : MetadataCommand<IdentityStatus>
 }
 
 /// <summary>Creates an access key for an existing user or account root.</summary>
-public sealed record CreateAccessKey : MetadataCommand<IdentityStatus>
+internal sealed record CreateAccessKey : MetadataCommand<IdentityStatus>
 {
     public required CredentialRecord Credential { get; init; }
 
@@ -203,7 +203,7 @@ public sealed record CreateAccessKey : MetadataCommand<IdentityStatus>
 }
 
 /// <summary>Replaces an access key's encrypted secret, unless the stored value has changed since the caller read it.</summary>
-public sealed record RewrapCredential : MetadataCommand<IdentityStatus>
+internal sealed record RewrapCredential : MetadataCommand<IdentityStatus>
 {
     public required string AccessKey { get; init; }
 

@@ -1,7 +1,7 @@
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>The result of an identity command. Any result other than <see cref="Done"/> means that nothing changed.</summary>
-public enum IdentityStatus
+internal enum IdentityStatus
 {
     Done = 0,
 

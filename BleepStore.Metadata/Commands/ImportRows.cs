@@ -7,14 +7,14 @@ namespace BleepStore.Metadata.Commands;
 /// <summary>A row from a metadata export.</summary>
 /// <param name="Bucket">The name of the row's bucket, or empty if the row does not belong to a bucket.</param>
 /// <param name="Row">The row. Any bucket id in it is ignored, because the bucket is looked up by name.</param>
-public readonly record struct ImportedRow(string Bucket, SnapshotRow Row);
+internal readonly record struct ImportedRow(string Bucket, SnapshotRow Row);
 
 /// <summary>
 /// Imports rows from a metadata export and returns how many were written. A bucket's row must come before the rows of its contents, but the
 /// versions of a key may arrive in any order. The command never schedules blobs for deletion, replaces a newer version, or weakens an
 /// object lock.
 /// </summary>
-public sealed record ImportRows : MetadataCommand<int>
+internal sealed record ImportRows : MetadataCommand<int>
 {
     public required ImmutableArray<ImportedRow> Rows { get; init; }
 

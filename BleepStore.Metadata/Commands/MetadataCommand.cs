@@ -6,7 +6,7 @@ namespace BleepStore.Metadata.Commands;
 /// changes nothing.
 /// </summary>
 /// <typeparam name="TResult">The result type. Client errors are reported through the result, never as exceptions.</typeparam>
-public abstract record MetadataCommand<TResult>
+internal abstract record MetadataCommand<TResult>
 {
     /// <summary>The creation time, from the originating node's clock.</summary>
     public required DateTimeOffset Time { get; init; }

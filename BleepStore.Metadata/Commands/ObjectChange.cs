@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>Updates a version's metadata without changing its data, its position in the key's history or its modification time.</summary>
-public abstract record ObjectChange : MetadataCommand<WriteOutcome>
+internal abstract record ObjectChange : MetadataCommand<WriteOutcome>
 {
     public required string Bucket { get; init; }
 

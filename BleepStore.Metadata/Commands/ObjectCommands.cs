@@ -9,14 +9,14 @@ namespace BleepStore.Metadata.Commands;
 /// A hash of the access key, operation, bucket id, object key and AWS SDK invocation id. The hash stays the same across retries.
 /// </param>
 /// <param name="Fingerprint">A hash of the payload digest and the conditions.</param>
-public sealed record RetryIdentity(ReadOnlyMemory<byte> Id, ReadOnlyMemory<byte> Fingerprint)
+internal sealed record RetryIdentity(ReadOnlyMemory<byte> Id, ReadOnlyMemory<byte> Fingerprint)
 {
     /// <summary>How long a write's result is kept for retries. Its age is measured against the timestamps of later commands.</summary>
     public static readonly TimeSpan Memory = TimeSpan.FromMinutes(15);
 }
 
 /// <summary>Stores an object whose data is already durable.</summary>
-public sealed record PutObject : MetadataCommand<WriteOutcome>
+internal sealed record PutObject : MetadataCommand<WriteOutcome>
 {
     public required string Bucket { get; init; }
 
@@ -132,7 +132,7 @@ public sealed record PutObject : MetadataCommand<WriteOutcome>
 /// so a retry looks like a failed precondition. If this command returns true, the caller must not reject the request early. It must read
 /// the request body, so that the retry can be compared with the earlier attempt. This command changes nothing.
 /// </summary>
-public sealed record RecallOperation : MetadataCommand<bool>
+internal sealed record RecallOperation : MetadataCommand<bool>
 {
     /// <summary>The <see cref="RetryIdentity.Id"/> of the write.</summary>
     public required ReadOnlyMemory<byte> Id { get; init; }
@@ -145,7 +145,7 @@ public sealed record RecallOperation : MetadataCommand<bool>
 }
 
 /// <summary>Replaces the access control list of an object.</summary>
-public sealed record SetObjectAcl : ObjectChange
+internal sealed record SetObjectAcl : ObjectChange
 {
     public required AccessControlList Acl { get; init; }
 
@@ -155,7 +155,7 @@ public sealed record SetObjectAcl : ObjectChange
 }
 
 /// <summary>Replaces an object's tags. An empty list removes them.</summary>
-public sealed record SetObjectTags : ObjectChange
+internal sealed record SetObjectTags : ObjectChange
 {
     public required ImmutableArray<KeyValuePair<string, string>> Tags { get; init; }
 

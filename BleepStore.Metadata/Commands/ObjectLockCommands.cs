@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>Permanently enables Object Lock on a bucket and sets its default retention.</summary>
-public sealed record SetObjectLockConfiguration : MetadataCommand<WriteOutcome>
+internal sealed record SetObjectLockConfiguration : MetadataCommand<WriteOutcome>
 {
     public required string Bucket { get; init; }
 
@@ -35,7 +35,7 @@ public sealed record SetObjectLockConfiguration : MetadataCommand<WriteOutcome>
 }
 
 /// <summary>Sets, extends or, where permitted, removes a version's retention.</summary>
-public sealed record SetObjectRetention : ObjectChange
+internal sealed record SetObjectRetention : ObjectChange
 {
     /// <summary>The mode; <see cref="RetentionMode.None"/> ends the retention.</summary>
     public required RetentionMode Mode { get; init; }
@@ -59,7 +59,7 @@ public sealed record SetObjectRetention : ObjectChange
 }
 
 /// <summary>Places or removes a legal hold on a version.</summary>
-public sealed record SetObjectLegalHold : ObjectChange
+internal sealed record SetObjectLegalHold : ObjectChange
 {
     public required bool IsOn { get; init; }
 

@@ -6,7 +6,7 @@ namespace BleepStore.Metadata.Commands;
 /// <summary>Adds an audience to an OpenID Connect provider. Succeeds if it is already present.</summary>
 /// <param name="ClientId">The audience.</param>
 /// <param name="Limit">The maximum number of audiences.</param>
-public sealed record AddClientId(string ClientId, int Limit) : IdentityChange
+internal sealed record AddClientId(string ClientId, int Limit) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(
         IMetadataTransaction transaction,
@@ -39,7 +39,7 @@ public sealed record AddClientId(string ClientId, int Limit) : IdentityChange
 }
 
 /// <summary>Removes an audience from an OpenID Connect provider. Succeeds if it is not present.</summary>
-public sealed record RemoveClientId(string ClientId) : IdentityChange
+internal sealed record RemoveClientId(string ClientId) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(
         IMetadataTransaction transaction,
@@ -57,7 +57,7 @@ public sealed record RemoveClientId(string ClientId) : IdentityChange
 }
 
 /// <summary>Replaces the thumbprints of an OpenID Connect provider.</summary>
-public sealed record SetThumbprints(ImmutableArray<string> Thumbprints) : IdentityChange
+internal sealed record SetThumbprints(ImmutableArray<string> Thumbprints) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(
         IMetadataTransaction transaction,

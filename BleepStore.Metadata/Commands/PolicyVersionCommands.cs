@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>Adds a version to a managed policy. The result includes the new version's number, or 0 if the command was rejected.</summary>
-public sealed record CreatePolicyVersion : MetadataCommand<(IdentityStatus Status, int Number)>
+internal sealed record CreatePolicyVersion : MetadataCommand<(IdentityStatus Status, int Number)>
 {
     /// <summary>Canonical id of the account.</summary>
     public required string AccountId { get; init; }
@@ -52,7 +52,7 @@ public sealed record CreatePolicyVersion : MetadataCommand<(IdentityStatus Statu
 
 /// <summary>Sets the default version of a managed policy. Succeeds if that version is already the default.</summary>
 /// <param name="Number">The version number.</param>
-public sealed record SetDefaultPolicyVersion(int Number) : IdentityChange
+internal sealed record SetDefaultPolicyVersion(int Number) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(
         IMetadataTransaction transaction,
@@ -83,7 +83,7 @@ public sealed record SetDefaultPolicyVersion(int Number) : IdentityChange
 
 /// <summary>Deletes a version of a managed policy. Fails with <see cref="IdentityStatus.InUse"/> for the default version.</summary>
 /// <param name="Number">The version number.</param>
-public sealed record DeletePolicyVersion(int Number) : IdentityChange
+internal sealed record DeletePolicyVersion(int Number) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(
         IMetadataTransaction transaction,

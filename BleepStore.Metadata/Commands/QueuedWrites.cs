@@ -43,7 +43,7 @@ internal static class QueuedWrites
 /// Queues a write for later execution. Queuing the same id again has no effect. Returns true if the bucket has no quota. False means that
 /// the write is queued, but the quota may cause it to be rejected when it runs.
 /// </summary>
-public sealed record EnqueueWrite : MetadataCommand<bool>
+internal sealed record EnqueueWrite : MetadataCommand<bool>
 {
     /// <summary>A unique id that can be used to query the result.</summary>
     public required ReadOnlyMemory<byte> Id { get; init; }
@@ -101,7 +101,7 @@ public sealed record EnqueueWrite : MetadataCommand<bool>
 /// Runs queued writes and records each result in the same transaction. Running a write again returns its recorded result. The result is
 /// null for an unknown or expired id.
 /// </summary>
-public sealed record RunWrites : MetadataCommand<ImmutableArray<WriteOutcome?>>
+internal sealed record RunWrites : MetadataCommand<ImmutableArray<WriteOutcome?>>
 {
     /// <summary>The maximum number of writes per command.</summary>
     public const int Limit = 64;
@@ -182,7 +182,7 @@ public sealed record RunWrites : MetadataCommand<ImmutableArray<WriteOutcome?>>
 }
 
 /// <summary>Returns a queued write's result: <see cref="WriteStatus.Waiting"/> while pending, or null if the id is unknown. Read-only.</summary>
-public sealed record FindWrite : MetadataCommand<WriteOutcome?>
+internal sealed record FindWrite : MetadataCommand<WriteOutcome?>
 {
     public required ReadOnlyMemory<byte> Id { get; init; }
 

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>Corrects a bucket's counters by the differences that an offline check found.</summary>
-public sealed record AdjustCounters : MetadataCommand<bool>
+internal sealed record AdjustCounters : MetadataCommand<bool>
 {
     public required long BucketId { get; init; }
 
@@ -52,7 +52,7 @@ internal sealed record AdjustCompressedBlobs(long Change) : MetadataCommand<bool
 /// Recreates a missing owner row, which maps a blob to its object version or part. Returns false if the row already exists, or if that version or
 /// part does not reference the blob.
 /// </summary>
-public sealed record RestoreBlobOwner : MetadataCommand<bool>
+internal sealed record RestoreBlobOwner : MetadataCommand<bool>
 {
     /// <summary>The row to create. The command fills in the storage backend name from the segment that refers to the blob.</summary>
     public required BlobOwner Owner { get; init; }

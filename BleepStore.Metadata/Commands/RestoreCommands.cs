@@ -8,7 +8,7 @@ namespace BleepStore.Metadata.Commands;
 /// <summary>
 /// Restores snapshot rows into a new store. Also rebuilds the bucket counters and the rows that map each blob to its object or part.
 /// </summary>
-public sealed record RestoreRows : MetadataCommand<bool>
+internal sealed record RestoreRows : MetadataCommand<bool>
 {
     /// <summary>The store property that holds <see cref="Position"/> while a restore writes its rows.</summary>
     internal const string PositionProperty = "restored_rows";
@@ -134,13 +134,13 @@ public sealed record RestoreRows : MetadataCommand<bool>
 /// <param name="Backend">Name of the storage backend.</param>
 /// <param name="Locator">The blob's address within that backend.</param>
 /// <param name="StoredLength">The size at the backend in bytes.</param>
-public readonly record struct BlobPlace(UInt128 BlobId, string Backend, string Locator, long StoredLength);
+internal readonly record struct BlobPlace(UInt128 BlobId, string Backend, string Locator, long StoredLength);
 
 /// <summary>
 /// Records the new location of each blob in the object or part that owns it. Skips blobs that have no owner. Returns the number of blobs
 /// updated.
 /// </summary>
-public sealed record MoveBlobs : MetadataCommand<int>
+internal sealed record MoveBlobs : MetadataCommand<int>
 {
     public required ImmutableArray<BlobPlace> Places { get; init; }
 

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>A server's membership status after a heartbeat.</summary>
-public enum ServerStanding
+internal enum ServerStanding
 {
     /// <summary>The server was declared dead. Its writes are rejected until it registers with a new boot number.</summary>
     Removed,
@@ -18,7 +18,7 @@ public enum ServerStanding
 /// Records a server's heartbeat, which also lists the data that the server is reading. Used when several servers share a metadata database.
 /// If there is no leader, this server becomes the leader.
 /// </summary>
-public sealed record ReportServer : MetadataCommand<ServerStanding>
+internal sealed record ReportServer : MetadataCommand<ServerStanding>
 {
     /// <summary>The heartbeat. Beat numbers start at 1.</summary>
     public required ServerRecord Server { get; init; }
@@ -46,7 +46,7 @@ public sealed record ReportServer : MetadataCommand<ServerStanding>
 }
 
 /// <summary>Removes a stopping or unresponsive server from a shared store. Any later metadata write from that server is rejected.</summary>
-public sealed record RemoveServer : MetadataCommand<bool>
+internal sealed record RemoveServer : MetadataCommand<bool>
 {
     public required uint Boot { get; init; }
 

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>Sets or deletes a bucket configuration document. Deleting a missing document succeeds.</summary>
-public sealed record SetBucketConfiguration : MetadataCommand<WriteOutcome>
+internal sealed record SetBucketConfiguration : MetadataCommand<WriteOutcome>
 {
     public required string Bucket { get; init; }
 

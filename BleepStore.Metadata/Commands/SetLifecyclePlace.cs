@@ -6,7 +6,7 @@ namespace BleepStore.Metadata.Commands;
 /// Saves the lifecycle scan's checkpoint. Returns false without saving if the checkpoint's bucket was deleted or its lifecycle rules have
 /// changed.
 /// </summary>
-public sealed record SetLifecyclePlace : MetadataCommand<bool>
+internal sealed record SetLifecyclePlace : MetadataCommand<bool>
 {
     /// <summary>The checkpoint, or null if the scan is complete. The next scan then starts from the first bucket.</summary>
     public required LifecyclePlace? Place { get; init; }

@@ -7,7 +7,7 @@ namespace BleepStore.Metadata.Commands;
 /// Deletes processed garbage rows (entries in the garbage collection queue) and the metadata of the data they refer to. Callers pass at most 1,000
 /// items in each list.
 /// </summary>
-public sealed record CollectGarbage : MetadataCommand<bool>
+internal sealed record CollectGarbage : MetadataCommand<bool>
 {
     /// <summary>The garbage rows that have been processed.</summary>
     public ImmutableArray<(long Sequence, int Ordinal)> Rows { get; init; } = [];
@@ -130,7 +130,7 @@ public sealed record CollectGarbage : MetadataCommand<bool>
 /// Queues up to <see cref="Limit"/> open uploads of a deleted bucket for garbage collection and returns the count. When the count is 0, the
 /// bucket's own entry in the garbage collection queue can be deleted.
 /// </summary>
-public sealed record ExpandDeletedBucket : MetadataCommand<int>
+internal sealed record ExpandDeletedBucket : MetadataCommand<int>
 {
     /// <summary>Uploads per command.</summary>
     public const int Limit = 1000;
@@ -173,7 +173,7 @@ public sealed record ExpandDeletedBucket : MetadataCommand<int>
 }
 
 /// <summary>Inserts or replaces an account.</summary>
-public sealed record PutAccount : MetadataCommand<bool>
+internal sealed record PutAccount : MetadataCommand<bool>
 {
     public required AccountRecord Account { get; init; }
 
@@ -189,7 +189,7 @@ public sealed record PutAccount : MetadataCommand<bool>
 }
 
 /// <summary>Inserts or replaces an access key. Returns false if <see cref="OnlyIfAbsent"/> is set and the key exists.</summary>
-public sealed record PutCredential : MetadataCommand<bool>
+internal sealed record PutCredential : MetadataCommand<bool>
 {
     public required CredentialRecord Credential { get; init; }
 
@@ -223,7 +223,7 @@ public sealed record PutCredential : MetadataCommand<bool>
 }
 
 /// <summary>Deletes an access key. Returns false if it does not exist.</summary>
-public sealed record DeleteCredential : MetadataCommand<bool>
+internal sealed record DeleteCredential : MetadataCommand<bool>
 {
     public required string AccessKey { get; init; }
 
@@ -248,7 +248,7 @@ public sealed record DeleteCredential : MetadataCommand<bool>
 /// Registers a node startup and returns its boot number, which identifies this run of the server. The number is higher than every boot
 /// number recorded for this node in the metadata or the storage backend.
 /// </summary>
-public sealed record StartBoot : MetadataCommand<uint>
+internal sealed record StartBoot : MetadataCommand<uint>
 {
     public required uint Node { get; init; }
 
@@ -297,7 +297,7 @@ public sealed record StartBoot : MetadataCommand<uint>
 }
 
 /// <summary>Records that the unreferenced blobs left by one run of a server have been cleaned up.</summary>
-public sealed record MarkBootSwept : MetadataCommand<bool>
+internal sealed record MarkBootSwept : MetadataCommand<bool>
 {
     public required uint Node { get; init; }
 

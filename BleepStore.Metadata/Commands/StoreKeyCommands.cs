@@ -6,7 +6,7 @@ namespace BleepStore.Metadata.Commands;
 /// Adds a store key unless its id is taken. A store key encrypts the per-object data keys. Returns the encrypted store key with that id:
 /// the existing one if the id was taken, or else the new one.
 /// </summary>
-public sealed record AddStoreKey : MetadataCommand<ReadOnlyMemory<byte>>
+internal sealed record AddStoreKey : MetadataCommand<ReadOnlyMemory<byte>>
 {
     public required int Id { get; init; }
 
@@ -29,7 +29,7 @@ public sealed record AddStoreKey : MetadataCommand<ReadOnlyMemory<byte>>
 /// Replaces a store key with a copy that is encrypted with a new root key (the master encryption key). Returns false if the store key has
 /// changed since the caller read it.
 /// </summary>
-public sealed record RewrapStoreKey : MetadataCommand<bool>
+internal sealed record RewrapStoreKey : MetadataCommand<bool>
 {
     public required StoreKeyRecord Before { get; init; }
 

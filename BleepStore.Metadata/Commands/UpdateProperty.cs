@@ -5,7 +5,7 @@ namespace BleepStore.Metadata.Commands;
 /// not have the expected value.
 /// </summary>
 /// <seealso cref="IMetadataStore.FindPropertyAsync"/>
-public sealed record UpdateProperty : MetadataCommand<bool>
+internal sealed record UpdateProperty : MetadataCommand<bool>
 {
     public required string Name { get; init; }
 

@@ -7,7 +7,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>Opens a multipart upload.</summary>
-public sealed record CreateUpload : MetadataCommand<WriteOutcome>
+internal sealed record CreateUpload : MetadataCommand<WriteOutcome>
 {
     public required string Bucket { get; init; }
 
@@ -45,7 +45,7 @@ public sealed record CreateUpload : MetadataCommand<WriteOutcome>
 }
 
 /// <summary>Stores a part whose data is already durable, replacing any part with the same number.</summary>
-public sealed record PutPart : MetadataCommand<WriteOutcome>
+internal sealed record PutPart : MetadataCommand<WriteOutcome>
 {
     public required string Bucket { get; init; }
 
@@ -130,7 +130,7 @@ public sealed record PutPart : MetadataCommand<WriteOutcome>
 }
 
 /// <summary>Completes a multipart upload without copying data. The object references the upload, and a manifest lists its parts.</summary>
-public sealed record CompleteUpload : MetadataCommand<WriteOutcome>
+internal sealed record CompleteUpload : MetadataCommand<WriteOutcome>
 {
     /// <summary>How long the result is kept for retries. Its age is measured against the timestamps of later commands.</summary>
     public static readonly TimeSpan Memory = TimeSpan.FromHours(24);
@@ -296,7 +296,7 @@ public sealed record CompleteUpload : MetadataCommand<WriteOutcome>
 }
 
 /// <summary>Aborts a multipart upload and queues its parts for garbage collection.</summary>
-public sealed record AbortUpload : MetadataCommand<WriteOutcome>
+internal sealed record AbortUpload : MetadataCommand<WriteOutcome>
 {
     public required string Bucket { get; init; }
 

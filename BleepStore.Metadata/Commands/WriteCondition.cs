@@ -5,7 +5,7 @@ namespace BleepStore.Metadata.Commands;
 /// <summary>A precondition on the current object, evaluated inside the transaction.</summary>
 /// <param name="IfMatch">The unquoted ETag that the object must have, <c>*</c> for any ETag, or null for no condition.</param>
 /// <param name="IfNoneMatch">True if the object must not exist (<c>If-None-Match: *</c>).</param>
-public sealed record WriteCondition(string? IfMatch, bool IfNoneMatch)
+internal sealed record WriteCondition(string? IfMatch, bool IfNoneMatch)
 {
     /// <summary>No condition.</summary>
     public static readonly WriteCondition None = new(null, IfNoneMatch: false);

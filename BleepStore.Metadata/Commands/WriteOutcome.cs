@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>The status of a write. The numeric values are persisted and must not change.</summary>
-public enum WriteStatus
+internal enum WriteStatus
 {
     Done = 0,
 
@@ -74,7 +74,7 @@ public enum WriteStatus
 /// <param name="LastModified">The object's modification time.</param>
 /// <param name="OwnerId">The existing bucket's owner, for <see cref="WriteStatus.BucketExists"/>.</param>
 /// <param name="IsDeleteMarker">True when a delete marker was written or removed.</param>
-public sealed record WriteOutcome(
+internal sealed record WriteOutcome(
     WriteStatus Status,
     long Order = 0,
     string? VersionId = null,

@@ -12,7 +12,7 @@ namespace BleepStore.Metadata.Memory;
 /// as the reference model.
 /// </summary>
 /// <param name="maxBytes">The limit on the estimated size of all rows, or null for no limit.</param>
-public sealed class MemoryMetadataStore(long? maxBytes = null) : IMetadataStore
+internal sealed class MemoryMetadataStore(long? maxBytes = null) : IMetadataStore
 {
     private readonly Lock _writer = new();
     private readonly bool _isFrozen;

@@ -6,10 +6,10 @@ namespace BleepStore.Metadata.Records;
 /// <param name="Id">Canonical id.</param>
 /// <param name="DisplayName">The name shown in listings and ACLs.</param>
 /// <param name="Email">The email address that ACL grants can use to identify the account, if any.</param>
-public sealed record AccountRecord(string Id, string DisplayName, string? Email);
+internal sealed record AccountRecord(string Id, string DisplayName, string? Email);
 
 /// <summary>How a credential was created. The numeric values are persisted.</summary>
-public enum CredentialOrigin
+internal enum CredentialOrigin
 {
     /// <summary>Defined in the server's configuration, from which every startup updates it.</summary>
     Configuration = 1,
@@ -44,7 +44,7 @@ internal enum KeyAuthority
 }
 
 /// <summary>An access key. Its secret is encrypted with the root key (the store's master encryption key) and never stored in plaintext.</summary>
-public sealed record CredentialRecord
+internal sealed record CredentialRecord
 {
     public required string AccessKey { get; init; }
 

@@ -51,4 +51,4 @@ internal static class BucketCompression
 /// <summary>What keeps a release without compression from opening the store.</summary>
 /// <param name="Buckets">The buckets that have compression on, or are still expanding.</param>
 /// <param name="Blobs">The compressed blobs, including those in tiers and those that await garbage collection.</param>
-public readonly record struct CompressionUsage(long Buckets, long Blobs);
+internal readonly record struct CompressionUsage(long Buckets, long Blobs);

@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace BleepStore.Metadata.Records;
 
 /// <summary>A bucket's versioning state. The numeric values are persisted.</summary>
-public enum VersioningState
+internal enum VersioningState
 {
     Unversioned = 0,
     Enabled = 1,
@@ -11,7 +11,7 @@ public enum VersioningState
 }
 
 /// <summary>A bucket and its configuration.</summary>
-public sealed record BucketRecord
+internal sealed record BucketRecord
 {
     /// <summary>A store-assigned id that prefixes the database keys of the bucket's rows. Never reused.</summary>
     public long BucketId { get; init; }
@@ -42,4 +42,4 @@ public sealed record BucketRecord
 /// <summary>A bucket's usage counters.</summary>
 /// <param name="Objects">The number of current objects, excluding noncurrent versions and delete markers.</param>
 /// <param name="Bytes">The logical size of all versions, including noncurrent ones.</param>
-public readonly record struct BucketCounters(long Objects, long Bytes);
+internal readonly record struct BucketCounters(long Objects, long Bytes);

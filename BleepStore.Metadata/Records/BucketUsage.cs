@@ -2,7 +2,7 @@ namespace BleepStore.Metadata.Records;
 
 /// <summary>The usage of a bucket, as quotas count it.</summary>
 /// <param name="Counters">The number of current objects and the size of all versions.</param>
-public readonly record struct BucketUsage(BucketCounters Counters)
+internal readonly record struct BucketUsage(BucketCounters Counters)
 {
     /// <summary>The number of current objects, noncurrent versions and open multipart uploads. Delete markers are not counted.</summary>
     public long Objects => Counters.Objects + NoncurrentVersions + Uploads;

@@ -6,7 +6,7 @@ namespace BleepStore.Metadata.Records;
 /// <param name="Id">The entry's stable ID, which survives a move and is never reused.</param>
 /// <param name="Dn">The entry's distinguished name when it was last seen.</param>
 /// <param name="Name">The login name of a user, or the common name of a group.</param>
-public sealed record DirectoryLink(string Id, string Dn, string Name)
+internal sealed record DirectoryLink(string Id, string Dn, string Name)
 {
     /// <summary>The entry's other stable IDs, by which it is still recognized if it loses <see cref="Id"/>.</summary>
     public ImmutableArray<string> OtherIds

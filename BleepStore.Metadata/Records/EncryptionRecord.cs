@@ -1,7 +1,7 @@
 namespace BleepStore.Metadata.Records;
 
 /// <summary>The server-side encryption mode. The numeric values are persisted.</summary>
-public enum EncryptionMode
+internal enum EncryptionMode
 {
     /// <summary>A store-managed key (<c>x-amz-server-side-encryption: AES256</c>).</summary>
     SseS3 = 1,
@@ -18,7 +18,7 @@ public enum EncryptionMode
 /// (wrapped) with the SSE-S3, SSE-KMS or SSE-C key. This record stores the wrapped data key, but never the key that wraps it.
 /// </summary>
 /// <param name="WrappedKey">The wrapped data key. Opaque to the metadata layer.</param>
-public sealed record EncryptionRecord(EncryptionMode Mode, ReadOnlyMemory<byte> WrappedKey)
+internal sealed record EncryptionRecord(EncryptionMode Mode, ReadOnlyMemory<byte> WrappedKey)
 {
     /// <summary>
     /// Identifies the key that wraps the data key. For SSE-S3, this is a <see cref="StoreKeyRecord.Id"/>. For SSE-KMS, it is the id or ARN that the

@@ -15,7 +15,7 @@ namespace BleepStore.Metadata.Records;
 /// <param name="SourceAddress">Address the request came from.</param>
 /// <param name="Time">The command's timestamp.</param>
 /// <param name="Targets">The targets that receive the event even if no rule matches.</param>
-public sealed record EventIntent(
+internal sealed record EventIntent(
     string Id,
     string Type,
     string RequestId,
@@ -61,7 +61,7 @@ public sealed record EventIntent(
 /// <param name="Names">S3 event names or wildcard patterns such as <c>s3:ObjectCreated:*</c>.</param>
 /// <param name="Prefix">The required key prefix.</param>
 /// <param name="Suffix">The required key suffix.</param>
-public sealed record EventRule(string Target, ImmutableArray<string> Names, string Prefix = "", string Suffix = "")
+internal sealed record EventRule(string Target, ImmutableArray<string> Names, string Prefix = "", string Suffix = "")
 {
     /// <summary>Returns whether the rule matches an event name and object key.</summary>
     /// <remarks>
@@ -98,7 +98,7 @@ public sealed record EventRule(string Target, ImmutableArray<string> Names, stri
 /// <param name="VersionId">Version id of the object.</param>
 /// <param name="Size">Size of the object in bytes.</param>
 /// <param name="ETag">ETag of the object, without quotes.</param>
-public sealed record OutboxEvent(
+internal sealed record OutboxEvent(
     long Sequence,
     int Ordinal,
     EventIntent Intent,
@@ -128,7 +128,7 @@ public sealed record OutboxEvent(
 /// <param name="Reason">The reason that delivery failed.</param>
 /// <param name="Attempts">The number of delivery attempts.</param>
 /// <param name="FailedAt">When the event was dead-lettered.</param>
-public sealed record DeadLetter(OutboxEvent Event, string Reason, int Attempts, DateTimeOffset FailedAt);
+internal sealed record DeadLetter(OutboxEvent Event, string Reason, int Attempts, DateTimeOffset FailedAt);
 
 /// <summary>The sizes of the outbox and the dead-letter queue.</summary>
-public readonly record struct OutboxCounters(long Events, long DeadLetters);
+internal readonly record struct OutboxCounters(long Events, long DeadLetters);

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace BleepStore.Metadata.Records;
 
 /// <summary>The kind of data that an entry in the garbage collection queue refers to. The numeric values are persisted.</summary>
-public enum GarbageKind
+internal enum GarbageKind
 {
     /// <summary>One segment, a contiguous piece of object data.</summary>
     Segment = 1,
@@ -29,7 +29,7 @@ public enum GarbageKind
 /// <param name="Segment">The segment, for <see cref="GarbageKind.Segment"/>.</param>
 /// <param name="UploadId">The upload, for Upload and UnlistedParts entries, and for the former segment of a part that has moved.</param>
 /// <param name="BucketId">The bucket, for <see cref="GarbageKind.Bucket"/> and for a segment that was compressed or expanded.</param>
-public sealed record GarbageEntry(
+internal sealed record GarbageEntry(
     long Sequence,
     int Ordinal,
     GarbageKind Kind,
@@ -70,7 +70,14 @@ public sealed record GarbageEntry(
 /// <param name="Order">The version's <see cref="ObjectRecord.Order"/>; 0 for a part.</param>
 /// <param name="UploadId">Upload of the part; null for an object.</param>
 /// <param name="PartNumber">Number of the part; 0 for an object.</param>
-public sealed record BlobOwner(UInt128 BlobId, long BucketId, string? Key, long Order, string? UploadId, int PartNumber)
+internal sealed record BlobOwner(
+    UInt128 BlobId,
+    long BucketId,
+    string? Key,
+    long Order,
+    string? UploadId,
+    int PartNumber
+)
 {
     /// <summary>Name of the storage backend that holds the blob.</summary>
     public string Backend { get; init; } = "";
@@ -117,4 +124,4 @@ public sealed record BlobOwner(UInt128 BlobId, long BucketId, string? Key, long 
 /// <param name="Node">The node number. Every server uses 0; see <c>BlobId.Node</c>.</param>
 /// <param name="Boot">The number of this startup. Later startups have higher numbers.</param>
 /// <param name="Swept">True once cleanup has handled any blobs that the node wrote during this run but left unreferenced.</param>
-public readonly record struct BootRecord(uint Node, uint Boot, bool Swept);
+internal readonly record struct BootRecord(uint Node, uint Boot, bool Swept);

@@ -5,7 +5,7 @@ using System.Text;
 namespace BleepStore.Metadata.Records;
 
 /// <summary>Generates AWS-style unique ids: a four-letter type prefix followed by 17 Base32 characters.</summary>
-public static class IdentityIds
+internal static class IdentityIds
 {
     private const string Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
     private const int Letters = 17;

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 namespace BleepStore.Metadata.Records;
 
 /// <summary>The type of an IAM entity. The numeric values are persisted.</summary>
-public enum IdentityKind
+internal enum IdentityKind
 {
     User = 1,
     Group = 2,
@@ -24,7 +24,7 @@ public enum IdentityKind
 }
 
 /// <summary>An IAM user, group, role or managed policy, including the data needed for authorization.</summary>
-public sealed record IdentityRecord
+internal sealed record IdentityRecord
 {
     /// <summary>
     /// The kind of the records that hold the remote targets of replication. They belong to the root account, and IAM does not show them.

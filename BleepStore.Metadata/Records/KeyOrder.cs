@@ -1,7 +1,7 @@
 namespace BleepStore.Metadata.Records;
 
 /// <summary>Compares keys in UTF-8 byte order. Unlike UTF-16 ordinal order, this sorts surrogate pairs after U+E000 through U+FFFF.</summary>
-public sealed class KeyOrder : IComparer<string>
+internal sealed class KeyOrder : IComparer<string>
 {
     public static readonly KeyOrder Instance = new();
 

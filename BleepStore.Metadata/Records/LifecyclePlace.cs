@@ -12,7 +12,7 @@ namespace BleepStore.Metadata.Records;
 /// <param name="RulesDigest">The <see cref="DigestOf"/> hash of the bucket's lifecycle configuration.</param>
 /// <param name="IsAmongUploads">True if the scan has finished the objects and is processing open uploads.</param>
 /// <param name="Key">The last fully processed key, or empty if there is none.</param>
-public sealed record LifecyclePlace(string Bucket, long BucketId, string RulesDigest, bool IsAmongUploads, string Key)
+internal sealed record LifecyclePlace(string Bucket, long BucketId, string RulesDigest, bool IsAmongUploads, string Key)
 {
     /// <summary>Hashes a lifecycle configuration.</summary>
     public static string DigestOf(string rules) =>

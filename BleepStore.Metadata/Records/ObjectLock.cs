@@ -1,7 +1,7 @@
 namespace BleepStore.Metadata.Records;
 
 /// <summary>The Object Lock retention mode. The numeric values are persisted.</summary>
-public enum RetentionMode
+internal enum RetentionMode
 {
     None = 0,
 
@@ -13,7 +13,7 @@ public enum RetentionMode
 }
 
 /// <summary>The legal hold status. The numeric values are persisted.</summary>
-public enum LegalHold
+internal enum LegalHold
 {
     /// <summary>The status has never been set.</summary>
     Unset = 0,
@@ -27,7 +27,7 @@ public enum LegalHold
 /// <param name="Mode">The retention mode.</param>
 /// <param name="RetainUntil">The end of the retention period. Ignored if there is no retention mode.</param>
 /// <param name="LegalHold">The legal hold status.</param>
-public sealed record ObjectLock(
+internal sealed record ObjectLock(
     RetentionMode Mode = RetentionMode.None,
     DateTimeOffset RetainUntil = default,
     LegalHold LegalHold = LegalHold.Unset
@@ -67,7 +67,7 @@ public sealed record ObjectLock(
 /// <param name="Mode">The mode.</param>
 /// <param name="Days">The period in days, or 0 if given in years.</param>
 /// <param name="Years">The period in years, or 0 if given in days.</param>
-public sealed record DefaultRetention(RetentionMode Mode, int Days, int Years)
+internal sealed record DefaultRetention(RetentionMode Mode, int Days, int Years)
 {
     /// <summary>Applies the default retention to a new version, unless the version has its own retention.</summary>
     public ObjectLock ApplyTo(ObjectLock own, DateTimeOffset now) =>

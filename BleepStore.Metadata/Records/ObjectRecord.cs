@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 namespace BleepStore.Metadata.Records;
 
 /// <summary>The standard headers that S3 stores with an object and returns unchanged. Headers that the client did not send are null.</summary>
-public sealed record ContentHeaders(
+internal sealed record ContentHeaders(
     string? ContentType = null,
     string? ContentEncoding = null,
     string? ContentLanguage = null,
@@ -17,7 +17,7 @@ public sealed record ContentHeaders(
 /// <param name="Algorithm">1 CRC32, 2 CRC32C, 3 CRC64NVME, 4 SHA1, 5 SHA256.</param>
 /// <param name="Type">1 full object, 2 composite.</param>
 /// <param name="Value">The raw digest, big-endian for CRCs.</param>
-public sealed record ChecksumRecord(int Algorithm, int Type, ReadOnlyMemory<byte> Value)
+internal sealed record ChecksumRecord(int Algorithm, int Type, ReadOnlyMemory<byte> Value)
 {
     /// <inheritdoc/>
     public bool Equals(ChecksumRecord? other) =>
@@ -31,7 +31,7 @@ public sealed record ChecksumRecord(int Algorithm, int Type, ReadOnlyMemory<byte
 }
 
 /// <summary>The metadata of one object version.</summary>
-public sealed record ObjectRecord
+internal sealed record ObjectRecord
 {
     public required string Key { get; init; }
 

@@ -6,4 +6,4 @@ namespace BleepStore.Metadata.Records;
 /// </summary>
 /// <param name="Object">The current or requested version.</param>
 /// <param name="InlineBody">The data if it is stored inline; otherwise null.</param>
-public readonly record struct ObjectWithBody(ObjectRecord Object, ReadOnlyMemory<byte>? InlineBody);
+internal readonly record struct ObjectWithBody(ObjectRecord Object, ReadOnlyMemory<byte>? InlineBody);

@@ -4,7 +4,7 @@ namespace BleepStore.Metadata.Records;
 
 /// <summary>The settings of an OpenID Connect provider that an account trusts.</summary>
 /// <param name="Url">The issuer URL, which must exactly match the token's issuer claim.</param>
-public sealed record OidcProvider(string Url)
+internal sealed record OidcProvider(string Url)
 {
     /// <summary>The accepted token audiences.</summary>
     public ImmutableArray<string> ClientIds { get; init; } = [];

@@ -6,7 +6,7 @@ namespace BleepStore.Metadata.Records;
 /// <param name="Number">The version number, starting at 1.</param>
 /// <param name="Document">The JSON policy document.</param>
 /// <param name="CreatedAt">The time the version was created.</param>
-public sealed record PolicyVersion(int Number, string Document, DateTimeOffset CreatedAt);
+internal sealed record PolicyVersion(int Number, string Document, DateTimeOffset CreatedAt);
 
 /// <summary>
 /// The versions of a managed policy. The default version's document is stored only in <see cref="IdentityRecord.Document"/>, so
@@ -16,7 +16,7 @@ public sealed record PolicyVersion(int Number, string Document, DateTimeOffset C
 /// <param name="DefaultCreatedAt">The time at which the default version was created.</param>
 /// <param name="LastNumber">The highest number assigned so far. Numbers of deleted versions are not reused.</param>
 /// <param name="Others">The versions that are not in effect.</param>
-public sealed record PolicyHistory(
+internal sealed record PolicyHistory(
     int DefaultNumber,
     DateTimeOffset DefaultCreatedAt,
     int LastNumber,

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace BleepStore.Metadata.Records;
 
 /// <summary>Where a segment's data is stored. The numeric values are persisted.</summary>
-public enum SegmentKind
+internal enum SegmentKind
 {
     /// <summary>In a blob in the storage backend.</summary>
     Blob = 1,
@@ -19,7 +19,7 @@ public enum SegmentKind
 /// <param name="Locator">A backend-specific location, or empty if the id is sufficient.</param>
 /// <param name="Length">The plaintext length in bytes. Encrypted data is larger when stored.</param>
 /// <param name="StoredLength">Bytes occupied at the backend.</param>
-public sealed record Segment(
+internal sealed record Segment(
     SegmentKind Kind,
     UInt128 BlobId,
     string Backend,

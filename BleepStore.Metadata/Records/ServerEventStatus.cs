@@ -12,7 +12,7 @@ namespace BleepStore.Metadata.Records;
 /// store. When this count changes, that server rescans the event queue.
 /// </param>
 /// <param name="Targets">The state of each target, if this server delivers the events.</param>
-public sealed record ServerEventStatus(string? LiveTarget, long Redrives, ImmutableArray<EventTargetStatus> Targets)
+internal sealed record ServerEventStatus(string? LiveTarget, long Redrives, ImmutableArray<EventTargetStatus> Targets)
 {
     /// <summary>The targets that are not configured and have no room for more dead letters, if this server delivers the events.</summary>
     internal ImmutableArray<string> FullMissingTargets { get; init; } = [];
@@ -22,7 +22,7 @@ public sealed record ServerEventStatus(string? LiveTarget, long Redrives, Immuta
 /// <param name="Delivered">The number of acknowledged events since the delivering server started.</param>
 /// <param name="Rejected">The number of rejected attempts since the delivering server started.</param>
 /// <param name="PauseReason">Why delivery is paused, or null if it is running.</param>
-public sealed record EventTargetStatus(string Name, long Delivered, long Rejected, string? PauseReason)
+internal sealed record EventTargetStatus(string Name, long Delivered, long Rejected, string? PauseReason)
 {
     /// <summary>The oldest events on which the target has failed.</summary>
     internal ImmutableArray<StuckEvent> Stuck { get; init; } = [];

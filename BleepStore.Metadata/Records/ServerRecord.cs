@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 namespace BleepStore.Metadata.Records;
 
 /// <summary>The latest heartbeat of one of the servers that share a metadata database.</summary>
-public sealed record ServerRecord
+internal sealed record ServerRecord
 {
     /// <summary>A number that uniquely identifies the server process. It is assigned at startup, and again after each eviction.</summary>
     public required uint Boot { get; init; }

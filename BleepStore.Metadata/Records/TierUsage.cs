@@ -4,7 +4,7 @@ namespace BleepStore.Metadata.Records;
 /// <param name="Blobs">The number of blobs.</param>
 /// <param name="Versions">The number of object versions. A multipart version counts through its part 1.</param>
 /// <param name="Bytes">The stored size of the blobs.</param>
-public readonly record struct TierUsage(long Blobs, long Versions, long Bytes)
+internal readonly record struct TierUsage(long Blobs, long Versions, long Bytes)
 {
     /// <summary>Adds <paramref name="other"/>, multiplied by <paramref name="factor"/>.</summary>
     internal TierUsage Plus(TierUsage other, int factor = 1) =>

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 namespace BleepStore.Metadata.Records;
 
 /// <summary>An in-progress multipart upload and the attributes of the object it will create.</summary>
-public sealed record UploadRecord
+internal sealed record UploadRecord
 {
     /// <summary>The upload id. It is opaque to clients and sorts by initiation time.</summary>
     public required string UploadId { get; init; }
@@ -62,7 +62,7 @@ public sealed record UploadRecord
 }
 
 /// <summary>An uploaded part. After the upload completes, this record remains and is still looked up by upload id.</summary>
-public sealed record PartRecord
+internal sealed record PartRecord
 {
     public required string UploadId { get; init; }
 
@@ -95,14 +95,14 @@ public sealed record PartRecord
 /// <summary>An entry in a completed upload's manifest, the list of parts that make up the object.</summary>
 /// <param name="PartNumber">The part number, from 1 to 10,000.</param>
 /// <param name="Size">The plaintext size in bytes.</param>
-public readonly record struct ManifestPart(int PartNumber, long Size);
+internal readonly record struct ManifestPart(int PartNumber, long Size);
 
 /// <summary>Up to 1,000 consecutive entries of a manifest. Manifests are chunked so that locating a byte offset or a part reads only one row.</summary>
 /// <param name="UploadId">The completed upload.</param>
 /// <param name="Chunk">0-based number of the chunk.</param>
 /// <param name="Offset">Offset in the object of the chunk's first byte.</param>
 /// <param name="Parts">The listed parts in order.</param>
-public sealed record ManifestChunk(string UploadId, int Chunk, long Offset, ImmutableArray<ManifestPart> Parts)
+internal sealed record ManifestChunk(string UploadId, int Chunk, long Offset, ImmutableArray<ManifestPart> Parts)
 {
     /// <summary>Parts per chunk.</summary>
     public const int PartsPerChunk = 1000;
@@ -118,7 +118,7 @@ public sealed record ManifestChunk(string UploadId, int Chunk, long Offset, Immu
 /// <param name="Outcome">The original result.</param>
 /// <param name="ETag">The ETag of the resulting object.</param>
 /// <param name="Checksum">The checksum of the resulting object, if any.</param>
-public sealed record CompletedUploadRecord(
+internal sealed record CompletedUploadRecord(
     string UploadId,
     long BucketId,
     string Key,

@@ -7,7 +7,7 @@ namespace BleepStore.Metadata.Records;
 /// Generates unique version ids that sort newest first. An id is opaque to clients, but it encodes the version's order (its unique write
 /// timestamp). ListObjectVersions can therefore resume from a version id marker even if that version has been deleted.
 /// </summary>
-public static class VersionIds
+internal static class VersionIds
 {
     private const int OrderDigits = 16;
     private const int Length = 32;

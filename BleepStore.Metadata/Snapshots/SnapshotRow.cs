@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Snapshots;
 
 /// <summary>The type of a snapshot row. The numeric values are persisted in backups.</summary>
-public enum SnapshotRowKind
+internal enum SnapshotRowKind
 {
     Account = 1,
     Credential = 2,
@@ -29,7 +29,7 @@ public enum SnapshotRowKind
 
 /// <summary>An engine-independent record for backup and restore. See <see cref="SnapshotRows"/>.</summary>
 /// <param name="Record">The record. Its type depends on the kind.</param>
-public sealed record SnapshotRow(SnapshotRowKind Kind, object Record)
+internal sealed record SnapshotRow(SnapshotRowKind Kind, object Record)
 {
     /// <summary>The bucket of an object, a version, or a part; 0 for all others.</summary>
     public long BucketId { get; init; }
@@ -62,4 +62,4 @@ public sealed record SnapshotRow(SnapshotRowKind Kind, object Record)
 /// </summary>
 /// <param name="LastOrder">The highest <see cref="ObjectRecord.Order"/> of any version.</param>
 /// <param name="LastBucketId">Largest bucket id.</param>
-public sealed record SnapshotNumbers(long LastOrder, long LastBucketId);
+internal sealed record SnapshotNumbers(long LastOrder, long LastBucketId);

@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Snapshots;
 
 /// <summary>Binary encoding for <see cref="SnapshotRow"/>. Not thread-safe.</summary>
-public sealed class SnapshotRowEncoding
+internal sealed class SnapshotRowEncoding
 {
     private readonly RecordWriter _record = new();
     private readonly RecordWriter _row = new();

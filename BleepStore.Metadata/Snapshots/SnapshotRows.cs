@@ -13,7 +13,7 @@ namespace BleepStore.Metadata.Snapshots;
 /// collection queue, startup records, pending events, the lifecycle checkpoint, and idempotency records. The idempotency records of
 /// completed uploads are an exception and are included. Store properties are not rows, and each kind of move selects its own.
 /// </remarks>
-public static class SnapshotRows
+internal static class SnapshotRows
 {
     private const int PageSize = 500;
 

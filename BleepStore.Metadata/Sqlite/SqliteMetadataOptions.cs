@@ -3,7 +3,7 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>File locations and limits for the <c>sqlite</c> metadata engine.</summary>
-public sealed record SqliteMetadataOptions
+internal sealed record SqliteMetadataOptions
 {
     internal const long DefaultReserveBytes = 64L << 20;
 

@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>The listings that are limited by size.</summary>
-public sealed partial class SqliteMetadataStore : IBatchReader
+internal sealed partial class SqliteMetadataStore : IBatchReader
 {
     ValueTask<RecordBatch<BucketRecord>> IBatchReader.ReadBucketsAsync(
         string? ownerId,

@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>The queries for the outbox (events that await delivery) and dead letters (undeliverable events).</summary>
-public sealed partial class SqliteMetadataStore
+internal sealed partial class SqliteMetadataStore
 {
     /// <inheritdoc/>
     public ValueTask<ImmutableArray<OutboxEvent>> ReadOutboxAsync(

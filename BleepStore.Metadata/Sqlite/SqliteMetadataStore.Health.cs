@@ -4,7 +4,7 @@ namespace BleepStore.Metadata.Sqlite;
 /// Health checks. Once a query, a command, or a page scan has found a corrupt page, the store stays unhealthy until it is reopened.
 /// Queries that read only intact pages keep working.
 /// </summary>
-public sealed partial class SqliteMetadataStore
+internal sealed partial class SqliteMetadataStore
 {
     // The health check scans a database for corruption only up to this size. A scan reads the whole file, and the WAL cannot be reset while
     // the scan runs.

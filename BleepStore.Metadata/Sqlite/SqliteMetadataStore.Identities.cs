@@ -5,7 +5,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>The queries for accounts and their IAM identities.</summary>
-public sealed partial class SqliteMetadataStore
+internal sealed partial class SqliteMetadataStore
 {
     /// <inheritdoc/>
     public ValueTask<ImmutableArray<AccountRecord>> ListAccountsAsync(

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>The query for the saved position of the scan that applies S3 lifecycle rules.</summary>
-public sealed partial class SqliteMetadataStore
+internal sealed partial class SqliteMetadataStore
 {
     /// <inheritdoc/>
     public ValueTask<LifecyclePlace?> FindLifecyclePlaceAsync(CancellationToken cancellationToken) =>

@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>The queries for store properties, which are small named values that describe this database.</summary>
-public sealed partial class SqliteMetadataStore
+internal sealed partial class SqliteMetadataStore
 {
     /// <inheritdoc/>
     public ValueTask<string?> FindPropertyAsync(string name, CancellationToken cancellationToken) =>

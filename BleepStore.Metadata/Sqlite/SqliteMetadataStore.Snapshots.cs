@@ -3,7 +3,7 @@ using BleepStore.Metadata.Engines;
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>Implements snapshots as long-lived read transactions. Writes continue, but the WAL grows until the snapshot is disposed.</summary>
-public sealed partial class SqliteMetadataStore
+internal sealed partial class SqliteMetadataStore
 {
     private readonly SqliteMetadataStore? _snapshotOf;
 

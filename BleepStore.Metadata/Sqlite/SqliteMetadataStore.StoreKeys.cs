@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>The query for store keys, which encrypt the data keys of objects.</summary>
-public sealed partial class SqliteMetadataStore
+internal sealed partial class SqliteMetadataStore
 {
     /// <inheritdoc/>
     public ValueTask<ImmutableArray<StoreKeyRecord>> ListStoreKeysAsync(CancellationToken cancellationToken) =>

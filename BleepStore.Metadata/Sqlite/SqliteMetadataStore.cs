@@ -11,7 +11,7 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>The durable <c>sqlite</c> engine: one database in WAL mode, one writer thread with group commit, and a pool of readers.</summary>
-public sealed partial class SqliteMetadataStore : IMetadataStore
+internal sealed partial class SqliteMetadataStore : IMetadataStore
 {
     private static readonly TimeSpan ReaderBusyTimeout = TimeSpan.FromSeconds(5);
 

@@ -6,7 +6,7 @@ using BleepStore.Storage.Gateways;
 namespace BleepStore.Storage.Azure;
 
 /// <summary>Connects to Azure Blob Storage.</summary>
-public static class AzureObjectStorage
+internal static class AzureObjectStorage
 {
     private static readonly HttpClientTransport Transport = new(
         BufferingHandler.CreateStorageClient(Timeout.InfiniteTimeSpan, trust: null)

@@ -10,7 +10,7 @@ namespace BleepStore.Storage.Checksums;
 /// therefore computes the CRCs of three adjacent blocks in parallel and combines them. It reaches 28 GB/s, compared with 15 GB/s for
 /// version 11 of System.IO.Hashing.
 /// </summary>
-public static class Crc32C
+internal static class Crc32C
 {
     // LongBlock is large enough to amortize the 8 table lookups that combine three CRCs. It is also small enough that most of a 64 KiB
     // input is processed in long blocks, which is the fastest path.

@@ -6,14 +6,14 @@ namespace BleepStore.Storage.FileSystem;
 /// Thrown when fsync fails. The kernel may have dropped the dirty pages, and a second fsync would not report the error again. The process
 /// therefore cannot tell which data is durable, and must restart and recover from disk.
 /// </summary>
-public sealed class DurabilityLostException(string path, Exception? innerException = null)
+internal sealed class DurabilityLostException(string path, Exception? innerException = null)
     : IOException(
         $"Could not make {path} durable{(innerException is null ? "" : $" ({innerException.Message})")}",
         innerException
     );
 
 /// <summary>Handles errors that require the process to terminate.</summary>
-public interface IFatalErrors
+internal interface IFatalErrors
 {
     /// <summary>
     /// Terminates the process. A test implementation returns instead, and the caller then throws <paramref name="exception"/>.
@@ -22,7 +22,7 @@ public interface IFatalErrors
 }
 
 /// <summary>Writes one line to standard error and exits immediately, without running handlers that could acknowledge or write data.</summary>
-public sealed partial class ProcessFatalErrors : IFatalErrors
+internal sealed partial class ProcessFatalErrors : IFatalErrors
 {
     /// <summary>The exit code: EX_IOERR from sysexits.h.</summary>
     public const int ExitCode = ExitCodes.DurabilityLost;

@@ -10,7 +10,7 @@ namespace BleepStore.Storage.FileSystem;
 /// </summary>
 /// <param name="fatalErrors">Handles failed syncs. Defaults to <see cref="ProcessFatalErrors"/>.</param>
 [SuppressMessage("Reliability", "CA2000", Justification = "Handles belong to the files and directories returned.")]
-public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFileSystem
+internal sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFileSystem
 {
     // The size of a new file is a client's claim. Without this limit, a few uploads that send nothing could occupy the whole disk.
     internal const long MaxPreallocationBytes = 32 << 20;

@@ -5,7 +5,7 @@ namespace BleepStore.Storage.FileSystem;
 /// two threads per second. A burst of them on the thread pool would therefore stall all requests, even reads of cached data.
 /// </summary>
 /// <remarks>Threads start on demand up to a limit. Additional jobs wait in FIFO order.</remarks>
-public sealed class SyncThreads : IDisposable
+internal sealed class SyncThreads : IDisposable
 {
     /// <summary>
     /// The default thread limit. It allows enough concurrent syncs that the file system can combine them in one journal commit.

@@ -10,7 +10,7 @@ namespace BleepStore.Storage.Gateways;
 /// consist of one blob. The provider's version ids distinguish blobs written to the same key. <see cref="ObjectLocator"/> maps a blob to
 /// its provider object. <c>{prefix}store.json</c> identifies the store that owns the blobs.
 /// </summary>
-public sealed class GatewayObjectStorage : IObjectStorage
+internal sealed class GatewayObjectStorage : IObjectStorage
 {
     // The S3 limit for a single copy request. Other providers allow at least this much.
     private const long MaximumCopy = 5L << 30;

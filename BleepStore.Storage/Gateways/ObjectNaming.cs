@@ -7,7 +7,7 @@ namespace BleepStore.Storage.Gateways;
 /// MinIO's listings omit <c>a/b</c> while an object named <c>a</c> exists. With key-based naming both stay readable, but the sweep cannot
 /// find an unreferenced version of <c>a/b</c> that a crash has left.
 /// </remarks>
-public enum ObjectNaming
+internal enum ObjectNaming
 {
     /// <summary>Objects are named by blob id.</summary>
     Id,

@@ -7,7 +7,7 @@ using Google.Apis.Storage.v1;
 namespace BleepStore.Storage.Gcp;
 
 /// <summary>Connects to Google Cloud Storage.</summary>
-public static class GcsObjectStorage
+internal static class GcsObjectStorage
 {
     internal const string Scope = "https://www.googleapis.com/auth/devstorage.read_write";
 

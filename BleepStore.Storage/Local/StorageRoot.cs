@@ -7,7 +7,7 @@ namespace BleepStore.Storage.Local;
 /// The root directory for local blobs. Opening it takes an exclusive lock, reads the store identity and deletes incomplete writes. Call
 /// <see cref="Claim"/> before writing blobs.
 /// </summary>
-public sealed class StorageRoot : IDisposable
+internal sealed class StorageRoot : IDisposable
 {
     internal const string IdentityFile = "store.json";
     internal const string NextIdentityFile = "store.json.next";

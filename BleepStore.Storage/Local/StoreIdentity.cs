@@ -65,7 +65,7 @@ internal sealed record StoreIdentity(string StoreId, uint HighestBoot)
 /// <param name="root">The storage root.</param>
 /// <param name="storeId">The store id found in the storage root.</param>
 /// <param name="expected">The store id of the metadata.</param>
-public sealed class ForeignStoreException(string root, string storeId, string expected)
+internal sealed class ForeignStoreException(string root, string storeId, string expected)
     : IOException(
         $"The storage root {root} belongs to store {storeId}, but the metadata belongs to store {expected}. "
             + "Check both locations in the configuration. "

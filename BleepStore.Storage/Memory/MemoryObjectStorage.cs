@@ -5,7 +5,7 @@ namespace BleepStore.Storage.Memory;
 
 /// <summary>Stores blobs in memory, for tests and temporary servers. All data is lost when the process exits.</summary>
 /// <param name="maxSizeBytes">The total size limit, or null for no limit.</param>
-public sealed class MemoryObjectStorage(long? maxSizeBytes = null) : IObjectStorage
+internal sealed class MemoryObjectStorage(long? maxSizeBytes = null) : IObjectStorage
 {
     /// <summary>The <see cref="StoredBlob.Backend"/> value for this backend.</summary>
     public const string BackendName = "memory";

@@ -3,7 +3,7 @@ using BleepStore.Storage.Gateways;
 namespace BleepStore.Storage.Sqlite;
 
 /// <summary>Opens a storage backend that keeps all blobs in one SQLite database.</summary>
-public static class SqliteObjectStorage
+internal static class SqliteObjectStorage
 {
     /// <summary>Opens or creates the database, locks it and reads the identity of the store that owns it.</summary>
     /// <param name="path">The database file. The lock file and WAL are created in the same directory.</param>

@@ -241,7 +241,7 @@ public sealed class DispatcherTests : IAsyncDisposable
     [InlineData(FullOutbox.Block, 0)]
     [InlineData(FullOutbox.DropOldest, 0)]
     [InlineData(FullOutbox.DeadLetter, 2)]
-    public async Task A_full_outbox_applies_the_configured_policy(FullOutbox onFull, int letters)
+    internal async Task A_full_outbox_applies_the_configured_policy(FullOutbox onFull, int letters)
     {
         _settings = _settings with { MaxPending = 3, OnFull = onFull };
         _sink.Before = _ => Task.FromException(new EventSinkUnavailableException("no answer"));

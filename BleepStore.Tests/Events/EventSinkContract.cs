@@ -220,6 +220,6 @@ public abstract class EventSinkContract(SharedBrokers brokers)
     protected virtual Task PrepareRefusalAsync(IBroker broker) => Task.CompletedTask;
 
     /// <summary>Retries while the broker is unavailable, as the dispatcher does.</summary>
-    protected static Task PublishUntilConfirmedAsync(IEventSink sink, EventMessage message) =>
+    private protected static Task PublishUntilConfirmedAsync(IEventSink sink, EventMessage message) =>
         Sinks.PublishWithRetriesAsync(sink, message, Token);
 }

@@ -110,7 +110,7 @@ public sealed class TargetBacklogTests : IAsyncLifetime
     [InlineData(FullOutbox.DropOldest, "missing")]
     [InlineData(FullOutbox.Block, "a/forbidden")]
     [InlineData(FullOutbox.DropOldest, "a/forbidden")]
-    public async Task Events_that_the_only_target_will_not_take_are_not_its_backlog(FullOutbox onFull, string route)
+    internal async Task Events_that_the_only_target_will_not_take_are_not_its_backlog(FullOutbox onFull, string route)
     {
         var backlogs = new TargetBacklogs(
             _store,

@@ -222,7 +222,7 @@ public abstract class BookkeepingContract<TEngine> : StoreTest<TEngine>
     [InlineData(BucketCompression.On, WriteStatus.Done)]
     [InlineData(BucketCompression.Expanding, WriteStatus.PreconditionFailed)]
     [InlineData(null, WriteStatus.PreconditionFailed)]
-    public async Task Compressed_data_is_written_only_while_compression_is_on(string? setting, WriteStatus expected)
+    internal async Task Compressed_data_is_written_only_while_compression_is_on(string? setting, WriteStatus expected)
     {
         var blob = NewBlob(1000) with { Compression = new(CompressionCodec.Zstd, Length: 200, Hash: 1) };
         var bucket = (await Store.FindBucketAsync(Bucket, Cancellation))!;

@@ -17,7 +17,7 @@ public sealed class IdentityCommandTests : StoreTest<MemoryEngine>
     [InlineData("missing policy", IdentityStatus.PartMissing)]
     [InlineData("missing group", IdentityStatus.PartMissing)]
     [InlineData("directory group", IdentityStatus.DirectoryManaged)]
-    public async Task A_grant_is_not_applied_without_the_restriction_that_comes_with_it(
+    internal async Task A_grant_is_not_applied_without_the_restriction_that_comes_with_it(
         string restriction,
         IdentityStatus expected
     )
@@ -72,7 +72,7 @@ public sealed class IdentityCommandTests : StoreTest<MemoryEngine>
     [Theory]
     [InlineData("successor", null, IdentityStatus.Missing)]
     [InlineData("ann", "disabled", IdentityStatus.InUse)]
-    public async Task An_old_directory_result_neither_applies_to_a_successor_nor_ends_a_later_suspension(
+    internal async Task An_old_directory_result_neither_applies_to_a_successor_nor_ends_a_later_suspension(
         string id,
         string? suspension,
         IdentityStatus expected

@@ -199,7 +199,7 @@ public abstract partial class MetadataStoreContract<TEngine> : StoreTest<TEngine
     [InlineData("etag", false, "other", WriteStatus.PreconditionFailed)]
     [InlineData(null, false, "etag", WriteStatus.KeyMissing)]
     [InlineData(null, false, "*", WriteStatus.KeyMissing)]
-    public async Task A_put_is_decided_by_its_condition(
+    internal async Task A_put_is_decided_by_its_condition(
         string? existing,
         bool ifNoneMatch,
         string? ifMatch,

@@ -90,7 +90,7 @@ public abstract class ObjectLockContract<TEngine> : StoreTest<TEngine>
     [InlineData(RetentionMode.Compliance, false, WriteStatus.ObjectLocked)]
     [InlineData(RetentionMode.Compliance, true, WriteStatus.ObjectLocked)]
     [InlineData((RetentionMode)9, true, WriteStatus.ObjectLocked)]
-    public async Task A_retained_version_is_removed_only_by_bypassing_governance(
+    internal async Task A_retained_version_is_removed_only_by_bypassing_governance(
         RetentionMode mode,
         bool bypasses,
         WriteStatus expected
@@ -157,7 +157,7 @@ public abstract class ObjectLockContract<TEngine> : StoreTest<TEngine>
     [InlineData(RetentionMode.Compliance, RetentionMode.Compliance, -1, true, false)]
     [InlineData(RetentionMode.Compliance, RetentionMode.Governance, 1, true, false)]
     [InlineData(RetentionMode.Compliance, RetentionMode.None, 0, true, false)]
-    public async Task An_active_retention_is_only_ever_extended(
+    internal async Task An_active_retention_is_only_ever_extended(
         RetentionMode before,
         RetentionMode after,
         int days,

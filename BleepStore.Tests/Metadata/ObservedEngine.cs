@@ -11,7 +11,7 @@ public sealed class ObservedEngine : ITestEngine
     /// <summary>One connection per opened store, in order.</summary>
     internal List<CountingRowStore> Connections { get; } = [];
 
-    public IMetadataStore Open() => Open(new SharedStoreOptions());
+    IMetadataStore ITestEngine.Open() => Open(new SharedStoreOptions());
 
     public void Dispose() { }
 

@@ -52,7 +52,7 @@ public sealed class OutdatedCommandTests : StoreTest<MemoryEngine>
     [InlineData(nameof(SetBucketReplication), WriteStatus.VersioningRequired)]
     [InlineData(nameof(RestoreVersion), WriteStatus.BucketMissing)]
     [InlineData(nameof(SetImportedSettings), WriteStatus.ObjectChanged)]
-    public async Task A_command_that_relies_on_versioning_fails_once_it_is_suspended(string name, WriteStatus status)
+    internal async Task A_command_that_relies_on_versioning_fails_once_it_is_suspended(string name, WriteStatus status)
     {
         var versioned = await SetVersioningAsync(isEnabled: true);
         await SetVersioningAsync(isEnabled: false);

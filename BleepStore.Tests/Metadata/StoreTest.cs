@@ -17,7 +17,7 @@ public abstract class StoreTest<TEngine> : IAsyncLifetime
     private DateTimeOffset _now = Start;
     private long _lastBlob;
 
-    protected IMetadataStore Store { get; private set; } = null!;
+    private protected IMetadataStore Store { get; private set; } = null!;
 
     protected TEngine Engine => _engine;
 
@@ -44,7 +44,7 @@ public abstract class StoreTest<TEngine> : IAsyncLifetime
     /// <summary>A time later than any before.</summary>
     protected DateTimeOffset Now() => _now += TimeSpan.FromSeconds(1);
 
-    protected ValueTask<TResult> ExecuteAsync<TResult>(MetadataCommand<TResult> command) =>
+    private protected ValueTask<TResult> ExecuteAsync<TResult>(MetadataCommand<TResult> command) =>
         Store.ExecuteAsync(command, Cancellation);
 
     protected async Task<long> CreateBucketAsync(string name, string owner = "owner")
@@ -53,7 +53,7 @@ public abstract class StoreTest<TEngine> : IAsyncLifetime
         return (await Store.FindBucketAsync(name, Cancellation))!.BucketId;
     }
 
-    protected CreateBucket NewBucket(string name, string owner = "owner") =>
+    private protected CreateBucket NewBucket(string name, string owner = "owner") =>
         new()
         {
             Time = Now(),
@@ -66,10 +66,10 @@ public abstract class StoreTest<TEngine> : IAsyncLifetime
             },
         };
 
-    protected static AccessControlList PrivateAcl(string owner) =>
+    private protected static AccessControlList PrivateAcl(string owner) =>
         new(owner, [new AclGrant(GranteeKind.CanonicalUser, owner, AclPermission.FullControl)]);
 
-    protected Segment NewBlob(long length = 10, string backend = "local")
+    private protected Segment NewBlob(long length = 10, string backend = "local")
     {
         var sequence = Interlocked.Increment(ref _lastBlob);
         return new Segment(
@@ -82,7 +82,7 @@ public abstract class StoreTest<TEngine> : IAsyncLifetime
         );
     }
 
-    protected PutObject Put(string key, long size = 10, string eTag = "etag", params Segment[] segments) =>
+    private protected PutObject Put(string key, long size = 10, string eTag = "etag", params Segment[] segments) =>
         new()
         {
             Time = Now(),
@@ -98,7 +98,7 @@ public abstract class StoreTest<TEngine> : IAsyncLifetime
             },
         };
 
-    protected DeleteObjects Delete(params string[] keys) =>
+    private protected DeleteObjects Delete(params string[] keys) =>
         new()
         {
             Time = Now(),
@@ -107,13 +107,13 @@ public abstract class StoreTest<TEngine> : IAsyncLifetime
             Keys = [.. keys.Select(key => new ObjectToDelete(key))],
         };
 
-    protected async Task<ObjectRecord?> FindAsync(string key) =>
+    private protected async Task<ObjectRecord?> FindAsync(string key) =>
         await Store.FindObjectAsync(BucketId, key, Cancellation);
 
-    protected async Task<ImmutableArray<GarbageEntry>> GarbageAsync() =>
+    private protected async Task<ImmutableArray<GarbageEntry>> GarbageAsync() =>
         await Store.ReadGarbageAsync(after: null, long.MaxValue, 10_000, Cancellation);
 
-    protected CreateUpload Initiate(string key, string uploadId) =>
+    private protected CreateUpload Initiate(string key, string uploadId) =>
         new()
         {
             Time = Now(),
@@ -128,7 +128,7 @@ public abstract class StoreTest<TEngine> : IAsyncLifetime
             },
         };
 
-    protected PutPart Part(string key, string uploadId, int number, long size = 10, string? eTag = null) =>
+    private protected PutPart Part(string key, string uploadId, int number, long size = 10, string? eTag = null) =>
         new()
         {
             Time = Now(),
@@ -146,7 +146,7 @@ public abstract class StoreTest<TEngine> : IAsyncLifetime
         };
 
     /// <summary>Completes with the listed parts as they are stored now.</summary>
-    protected async Task<CompleteUpload> CompleteAsync(string key, string uploadId, params int[] numbers)
+    private protected async Task<CompleteUpload> CompleteAsync(string key, string uploadId, params int[] numbers)
     {
         var parts = await Store.ListPartsAsync(uploadId, 0, 10_000, Cancellation);
         var listed = parts.Where(part => numbers.Contains(part.PartNumber)).ToList();
@@ -169,7 +169,7 @@ public abstract class StoreTest<TEngine> : IAsyncLifetime
         };
     }
 
-    protected AbortUpload Abort(string key, string uploadId) =>
+    private protected AbortUpload Abort(string key, string uploadId) =>
         new()
         {
             Time = Now(),
@@ -179,6 +179,6 @@ public abstract class StoreTest<TEngine> : IAsyncLifetime
             UploadId = uploadId,
         };
 
-    protected static EventIntent Event(string id) =>
+    private protected static EventIntent Event(string id) =>
         new(id, "object.created", "request", "owner", "192.0.2.1", Start, ["queue"]);
 }

@@ -20,7 +20,13 @@ namespace BleepStore.Tests.Metadata;
 /// <summary>Makes stores of one engine for the contract suites, and cleans up after them.</summary>
 public interface ITestEngine : IDisposable
 {
-    IMetadataStore Open();
+    internal IMetadataStore Open();
+}
+
+/// <summary>A public class can implement an internal interface member only explicitly, which hides it from the class's callers.</summary>
+internal static class TestEngineExtensions
+{
+    public static IMetadataStore Open(this ITestEngine engine) => engine.Open();
 }
 
 /// <summary>Opens the row store of a shared engine. Every call connects to the same database.</summary>
@@ -35,7 +41,7 @@ public interface IRowEngine : ITestEngine
 /// <summary>Stores in memory.</summary>
 public sealed class MemoryEngine : ITestEngine
 {
-    public IMetadataStore Open() => new MemoryMetadataStore();
+    IMetadataStore ITestEngine.Open() => new MemoryMetadataStore();
 
     public void Dispose() { }
 }
@@ -45,7 +51,7 @@ public sealed class SqliteEngine : ITestEngine
 {
     private readonly TemporaryDirectory _directory = new();
 
-    public IMetadataStore Open() =>
+    IMetadataStore ITestEngine.Open() =>
         new SqliteMetadataStore(new SqliteMetadataOptions { Path = _directory.Path, ReserveBytes = 0 });
 
     public void Dispose() => _directory.Dispose();
@@ -56,7 +62,7 @@ public sealed class LocalEngine : IRowEngine
 {
     private readonly TemporaryDirectory _directory = new();
 
-    public IMetadataStore Open() => SharedEngines.Open(() => OpenRowsAsync(isReadOnly: false));
+    IMetadataStore ITestEngine.Open() => SharedEngines.Open(() => OpenRowsAsync(isReadOnly: false));
 
     Task<IRowStore> IRowEngine.OpenRowsAsync() => OpenRowsAsync(isReadOnly: false);
 
@@ -73,7 +79,7 @@ public sealed class PostgresEngine : IRowEngine
 {
     private readonly string _schema = SharedEngines.NewName("s");
 
-    public IMetadataStore Open() => SharedEngines.Open(() => OpenRowsAsync(isReadOnly: false));
+    IMetadataStore ITestEngine.Open() => SharedEngines.Open(() => OpenRowsAsync(isReadOnly: false));
 
     Task<IRowStore> IRowEngine.OpenRowsAsync() => OpenRowsAsync(isReadOnly: false);
 
@@ -99,7 +105,7 @@ public sealed class DynamoEngine(IReadOnlyDictionary<string, string> variables) 
     public DynamoEngine()
         : this(CloudTestAccount.Variables) { }
 
-    public IMetadataStore Open() => SharedEngines.Open(() => OpenRowsAsync(isReadOnly: false));
+    IMetadataStore ITestEngine.Open() => SharedEngines.Open(() => OpenRowsAsync(isReadOnly: false));
 
     Task<IRowStore> IRowEngine.OpenRowsAsync() => OpenRowsAsync(isReadOnly: false);
 
@@ -143,7 +149,7 @@ public sealed class CosmosEngine(IReadOnlyDictionary<string, string> variables) 
 
     public bool IsSinglePartition { get; init; }
 
-    public IMetadataStore Open() => SharedEngines.Open(() => OpenRowsAsync(isReadOnly: false));
+    IMetadataStore ITestEngine.Open() => SharedEngines.Open(() => OpenRowsAsync(isReadOnly: false));
 
     Task<IRowStore> IRowEngine.OpenRowsAsync() => OpenRowsAsync(isReadOnly: false);
 
@@ -179,7 +185,7 @@ public sealed class SinglePartitionCosmosEngine : IRowEngine
 {
     private readonly CosmosEngine _engine = new() { IsSinglePartition = true };
 
-    public IMetadataStore Open() => _engine.Open();
+    IMetadataStore ITestEngine.Open() => _engine.Open();
 
     Task<IRowStore> IRowEngine.OpenRowsAsync() => ((IRowEngine)_engine).OpenRowsAsync();
 
@@ -191,7 +197,7 @@ public sealed class FirestoreEngine : IRowEngine
 {
     private readonly string _collection = SharedEngines.NewName("c");
 
-    public IMetadataStore Open() => SharedEngines.Open(OpenRowsAsync);
+    IMetadataStore ITestEngine.Open() => SharedEngines.Open(OpenRowsAsync);
 
     Task<IRowStore> IRowEngine.OpenRowsAsync() => OpenRowsAsync();
 
@@ -213,7 +219,7 @@ public sealed class EtcdEngine : IRowEngine
 {
     private readonly string _prefix = SharedEngines.NewName("e") + "/";
 
-    public IMetadataStore Open() => SharedEngines.Open(OpenRowsAsync);
+    IMetadataStore ITestEngine.Open() => SharedEngines.Open(OpenRowsAsync);
 
     Task<IRowStore> IRowEngine.OpenRowsAsync() => OpenRowsAsync();
 
@@ -234,7 +240,7 @@ public sealed class ReplicatedEngine : IRowEngine
     private readonly TemporaryDirectory _machines = new();
     private int _lastMachine;
 
-    public IMetadataStore Open() => SharedEngines.Open(OpenRowsAsync);
+    IMetadataStore ITestEngine.Open() => SharedEngines.Open(OpenRowsAsync);
 
     Task<IRowStore> IRowEngine.OpenRowsAsync() => OpenRowsAsync();
 

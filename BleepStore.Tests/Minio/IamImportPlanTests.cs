@@ -19,7 +19,7 @@ public sealed class IamImportPlanTests
         IdentityStatus.LimitExceeded,
         "user ann: The import stopped, because this change would exceed an IAM quota."
     )]
-    public async Task A_failed_change_is_reported_with_its_reason(
+    internal async Task A_failed_change_is_reported_with_its_reason(
         bool isDeletion,
         IdentityStatus status,
         string? problem

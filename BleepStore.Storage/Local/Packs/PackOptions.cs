@@ -1,7 +1,7 @@
 namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>Settings for storing small blobs together in shared files called packs, and for compacting those files.</summary>
-public sealed record PackOptions
+internal sealed record PackOptions
 {
     /// <summary>The default <see cref="Threshold"/>. For a blob of this size, a separate file is about as efficient as a pack.</summary>
     public const int DefaultThreshold = 256 * 1024;

@@ -14,7 +14,10 @@ public sealed class CheckVerdictTests
     [InlineData("a limitation", "incomplete", "incomplete")]
     public void A_finished_check_is_judged_by_what_it_met(string met, string outcome, string summary)
     {
-        var run = new CheckRun("fsck", DateTimeOffset.UnixEpoch) { OfflineDisks = met == "an offline disk" ? ["/d1"] : [] };
+        var run = new CheckRun("fsck", DateTimeOffset.UnixEpoch)
+        {
+            OfflineDisks = met == "an offline disk" ? ["/d1"] : [],
+        };
         var totals = met switch
         {
             "repairs" => default(CheckTotals) with { Repaired = 3 },

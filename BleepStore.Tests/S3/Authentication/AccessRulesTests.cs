@@ -274,7 +274,7 @@ public sealed class AccessRulesTests
     [InlineData("", "", AclPermission.Write, "", true, true)]
     [InlineData("", "", AclPermission.Read, "", false, false)]
     [InlineData("", "", AclPermission.Read, "Allow *", true, true)]
-    public async Task The_writer_of_a_new_object_may_set_its_ACL_but_needs_a_grant_for_tags(
+    internal async Task The_writer_of_a_new_object_may_set_its_ACL_but_needs_a_grant_for_tags(
         string caller,
         string own,
         AclPermission granted,

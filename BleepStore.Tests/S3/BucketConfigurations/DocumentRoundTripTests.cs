@@ -30,9 +30,9 @@ public sealed class DocumentRoundTripTests(DurableApiHost fixture) : IClassFixtu
                 "404 ServerSideEncryptionConfigurationNotFoundError",
                 "<ServerSideEncryptionConfiguration><Rule><BucketKeyEnabled>true</BucketKeyEnabled><ApplyServerSideEncryptionByDefault>"
                     + "<SSEAlgorithm>aws:kms</SSEAlgorithm><KMSMasterKeyID>alias/aws/s3</KMSMasterKeyID>"
- + "</ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>",
+                    + "</ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>",
                 "<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>aws:kms</SSEAlgorithm>"
- + "<KMSMasterKeyID>alias/aws/s3</KMSMasterKeyID>"
+                    + "<KMSMasterKeyID>alias/aws/s3</KMSMasterKeyID>"
                     + "</ApplyServerSideEncryptionByDefault><BucketKeyEnabled>true</BucketKeyEnabled></Rule></ServerSideEncryptionConfiguration>"
             },
             {

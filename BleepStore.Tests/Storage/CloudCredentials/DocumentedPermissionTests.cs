@@ -32,7 +32,7 @@ public sealed class DocumentedPermissionTests
     [Theory]
     [InlineData(ObjectNaming.Id)]
     [InlineData(ObjectNaming.Key)]
-    public async Task The_S3_backend_needs_exactly_the_documented_permissions(ObjectNaming naming)
+    internal async Task The_S3_backend_needs_exactly_the_documented_permissions(ObjectNaming naming)
     {
         await using var upstream = await StartS3Async();
         if (naming == ObjectNaming.Key)
@@ -48,7 +48,7 @@ public sealed class DocumentedPermissionTests
     [Theory]
     [InlineData(ObjectNaming.Id)]
     [InlineData(ObjectNaming.Key)]
-    public async Task The_Azure_backend_needs_exactly_the_documented_permissions(ObjectNaming naming)
+    internal async Task The_Azure_backend_needs_exactly_the_documented_permissions(ObjectNaming naming)
     {
         await using var azure = await AzureServer.StartAsync();
         azure.ReportsVersions = naming == ObjectNaming.Key;
@@ -70,7 +70,7 @@ public sealed class DocumentedPermissionTests
     [Theory]
     [InlineData(ObjectNaming.Id)]
     [InlineData(ObjectNaming.Key)]
-    public async Task The_Google_backend_needs_exactly_the_documented_permissions(ObjectNaming naming)
+    internal async Task The_Google_backend_needs_exactly_the_documented_permissions(ObjectNaming naming)
     {
         await using var google = await GcsServer.StartAsync();
         await using var proxy = await AccessProxy.StartAsync(google.Endpoint.Port);

@@ -17,6 +17,7 @@ public sealed class StatementShapeTests
         "BleepStore.Maintenance/",
         "BleepStore.Metadata/",
         "BleepStore.Provisioning/",
+        "BleepStore.S3/",
         "BleepStore.Storage/",
         "BleepStore.Transfer/",
     ];

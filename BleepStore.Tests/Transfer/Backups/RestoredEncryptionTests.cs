@@ -14,7 +14,7 @@ public sealed class RestoredEncryptionTests : BackupTest
     [Theory]
     [InlineData("AES256", EncryptionMode.SseS3)]
     [InlineData("aws:kms", EncryptionMode.SseKms)]
-    public async Task Plain_objects_of_every_layout_are_encrypted_and_can_be_repaired(
+    internal async Task Plain_objects_of_every_layout_are_encrypted_and_can_be_repaired(
         string algorithm,
         EncryptionMode mode
     )

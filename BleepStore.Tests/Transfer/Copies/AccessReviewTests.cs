@@ -17,7 +17,7 @@ public sealed class AccessReviewTests
     [InlineData(AclRules.AllUsers, AclPermission.ReadAcp, true)]
     [InlineData(AclRules.AuthenticatedUsers, AclPermission.Read, true)]
     [InlineData(AclRules.AllUsers, AclPermission.FullControl, false)]
-    public void A_public_policy_exposes_an_object_unless_its_ACL_let_everyone_read_it(
+    internal void A_public_policy_exposes_an_object_unless_its_ACL_let_everyone_read_it(
         string group,
         AclPermission permission,
         bool isExposed

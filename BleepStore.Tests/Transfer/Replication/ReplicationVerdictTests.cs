@@ -7,7 +7,23 @@ public sealed class ReplicationVerdictTests
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.UnixEpoch.AddDays(1);
 
-    private static readonly DestinationStatus Idle = new("b", "arn", "active", null, Now, 0, 0, true, null, 0, [], 0, 0, [], 0);
+    private static readonly DestinationStatus Idle = new(
+        "b",
+        "arn",
+        "active",
+        null,
+        Now,
+        0,
+        0,
+        true,
+        null,
+        0,
+        [],
+        0,
+        0,
+        [],
+        0
+    );
 
     [Fact]
     public void Each_status_has_its_level()
@@ -31,5 +47,8 @@ public sealed class ReplicationVerdictTests
 
     [Fact]
     public void Deletes_that_are_not_replicated_qualify_a_good_verdict() =>
-        ReplicationVerdict.Of(Idle with { Exclusions = ["Delete markers."] }, Now).Detail.ShouldNotBeNull().ShouldContain("can have more files");
+        ReplicationVerdict
+            .Of(Idle with { Exclusions = ["Delete markers."] }, Now)
+            .Detail.ShouldNotBeNull()
+            .ShouldContain("can have more files");
 }

@@ -30,7 +30,7 @@ public abstract class RewindTest : IAsyncDisposable
 
     protected AmazonS3Client S3 => Server.Client;
 
-    protected IMetadataStore Store => Server.Services.GetRequiredService<IMetadataStore>();
+    private protected IMetadataStore Store => Server.Services.GetRequiredService<IMetadataStore>();
 
     private protected GatedStorage Storage => (GatedStorage)Server.Services.GetRequiredService<IObjectStorage>();
 
