@@ -156,7 +156,8 @@ internal sealed class RoleHolders(IMetadataStore metadata, AccountDirectory acco
 
                 trusted[id] = next.Reach;
                 var arn = PrincipalBinding.IdsOf(document).FirstOrDefault(bound => bound.Value == entry.Name).Key;
-                if (arn is not null && await FindRoleAsync(arn, cancellationToken) is { } role && role.Id == id)
+                var role = arn is null ? null : await FindRoleAsync(arn, cancellationToken);
+                if (role is not null && role.Id == id)
                 {
                     pending.Enqueue((role, next.Reach));
                 }

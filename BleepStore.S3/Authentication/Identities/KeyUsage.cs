@@ -114,18 +114,17 @@ internal sealed class KeyUsage(IMetadataStore metadata, TimeProvider time)
         {
             await UpdateAsync(SinceProperty, stored, value: null, cancellationToken);
         }
-        else if (
-            stored is null
-            && isTracked
-            && (await metadata.ListCredentialsAsync(after: null, limit: 2, cancellationToken)).Length > 1
-        )
+
+        if (stored is not null || !isTracked)
         {
-            await UpdateAsync(
-                SinceProperty,
-                expected: null,
-                metadata.IsShared ? time.GetUtcNow() : _startedAt,
-                cancellationToken
-            );
+            return;
+        }
+
+        var keys = await metadata.ListCredentialsAsync(after: null, limit: 2, cancellationToken);
+        if (keys.Length > 1)
+        {
+            var since = metadata.IsShared ? time.GetUtcNow() : _startedAt;
+            await UpdateAsync(SinceProperty, expected: null, since, cancellationToken);
         }
     }
 

@@ -57,10 +57,8 @@ internal sealed class StoreCredentialLookup(
                 record.PrincipalId,
                 cancellationToken
             );
-        var isActive =
-            record.Active
-            && (user is null || external.Admits(user, time))
-            && await IsOnAsync(record.AccountId, cancellationToken);
+        var isAdmitted = record.Active && (user is null || external.Admits(user, time));
+        var isActive = isAdmitted && await IsOnAsync(record.AccountId, cancellationToken);
         if (record.RoleSession is not null)
         {
             var disabled = await metadata.FindDisabledGroupAsync(

@@ -46,12 +46,14 @@ internal sealed class ServerRoleGuard(IMetadataStore metadata, ServerRoles roles
                 throw reject(problem);
             }
 
+            if (effect.Granted == ServerRole.None)
+            {
+                return;
+            }
+
             // One request can make many grants at once.
-            if (
-                effect.Granted != ServerRole.None
-                && Interlocked.Increment(ref grants) == 1
-                && response is { HasStarted: false }
-            )
+            var isFirstGrant = Interlocked.Increment(ref grants) == 1;
+            if (isFirstGrant && response is { HasStarted: false })
             {
                 response.Headers[WarningHeader] = await DescribeGrantAsync(effect, cancellationToken);
             }
