@@ -132,7 +132,7 @@ internal sealed class BackupRoutes(
         }
     }
 
-    // A backup holds all data, so whoever chooses its target can read everything. This one prunes nothing: the schedule does that.
+    // A backup holds all data, so choosing its target means reading everything. This one prunes nothing: the schedule does that.
     private BackupRequest RequireConfigured(BackupRequest body, ServerRole role)
     {
         var configured = BackupTargets.SettingsOf(body.RequireTarget(), options.Backup);

@@ -147,7 +147,7 @@ internal sealed class RoleHolders(IMetadataStore metadata, AccountDirectory acco
                 .SelectMany(statement => statement.Principals!.Entries);
             foreach (var entry in names)
             {
-                // The ID of a session is its role's ID, a colon and its name. Whoever can assume that role can choose the name.
+                // The ID of a session is its role's ID, a colon and its name. Any caller who assumes that role can choose the name.
                 var id = entry.Kind == PrincipalKind.Identity ? entry.Name.Split(':')[0] : entry.Name;
                 if (trusted.GetValueOrDefault(id) >= next.Reach)
                 {
