@@ -1,6 +1,5 @@
 using System.Globalization;
 using BleepStore.Cli.Printing;
-using BleepStore.Common;
 using BleepStore.Configuration.Values;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.S3.Wire.Protocol;
