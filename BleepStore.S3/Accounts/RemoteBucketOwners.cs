@@ -78,7 +78,8 @@ internal sealed class RemoteBucketOwners(IMetadataStore metadata, RemoteTargets 
             return false;
         }
 
-        if (await targets.FindAsync(name, cancellationToken) is not { Accounts: [not "*"] } target)
+        var target = await targets.FindAsync(name, cancellationToken);
+        if (target is null || target.Accounts is [not "*"])
         {
             return false;
         }

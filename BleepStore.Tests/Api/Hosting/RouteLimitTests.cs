@@ -86,7 +86,7 @@ public sealed partial class RouteLimitTests
             "OidcSignIn",
             "PostForm",
             "QueryPipeline",
-            "ReplicaProtocol",
+            "ReplicaHandler",
             "RequestAdmission",
             "RequestBody",
             "S3Request",
