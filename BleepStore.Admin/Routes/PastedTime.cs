@@ -14,7 +14,7 @@ internal sealed partial record PastedTime(DateTimeOffset? At, TimeSpan Ago = def
     /// <summary>Completes the sentence "must be …".</summary>
     public const string Syntax =
         "a time such as 2030-01-31T12:00:00Z, 2030-01-31T13:00+01:00, '2030-01-31 13:00:00 CET' or 'Thu, 31 Jan 2030 12:00:00 GMT', "
-        + "or a duration such as 2h or 1d12h. A time without an offset is in UTC, and an ambiguous zone such as CST needs an offset instead";
+        + "or a duration such as 2h or 1d12h. Add Z or an offset to a time that has no zone, or an ambiguous one such as CST";
 
     private const int MaxLength = 100;
     private const int TimeoutMilliseconds = 1000;

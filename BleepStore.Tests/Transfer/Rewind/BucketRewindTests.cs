@@ -28,12 +28,12 @@ public sealed class BucketRewindTests : RewindTest
         await PutAsync("a");
         await S3.PutBucketAsync("plain", Token);
 
-        (await RewindAsync(2, "yesterday")).ShouldContain("A time without an offset is in UTC");
+        (await RewindAsync(2, "yesterday")).ShouldContain("Add Z or an offset to a time");
         (await RewindAsync(1, "2999-01-01T01:00+01:00")).ShouldContain("2999-01-01T00:00:00Z is in the future");
-        (await RewindAsync(1, "2001-01-01")).ShouldContain(
+        (await RewindAsync(1, "2001-01-01T00:00:00Z")).ShouldContain(
             "keep    a: uncertain, because the bucket did not exist at that time"
         );
-        (await RewindAsync(1, Now, "--keep-after", "2001-01-01")).ShouldContain("must not be earlier");
+        (await RewindAsync(1, Now, "--keep-after", "2001-01-01T00:00:00Z")).ShouldContain("must not be earlier");
         (await RunAsync(1, ["rewind", "missing", "--to", Now], Token)).ShouldContain("Bucket missing does not exist");
         (await RunAsync(1, ["rewind", "plain", "--to", Now], Token)).ShouldContain("never had versioning");
         (await RunAsync(1, ["rewind", $"s3://{Bucket}/typo/", "--to", Now], Token)).ShouldContain(
