@@ -88,7 +88,7 @@ public sealed class CommandLineAppTests
     )]
     [InlineData("bleepstore: --config must come after the command's full name.", "user", "--config", "a.yaml", "list")]
     [InlineData(
-        "bleepstore: key needs a command. Available commands: show, rotate, protect, rewrap (see bleepstore key --help)",
+        "bleepstore: key needs a command. Available commands: show, rotate, usage, protect, rewrap (see bleepstore key --help)",
         "key"
     )]
     public async Task An_unknown_or_missing_verb_lists_the_available_verbs(string line, params string[] arguments)
