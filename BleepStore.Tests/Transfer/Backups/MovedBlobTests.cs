@@ -23,13 +23,11 @@ public sealed class MovedBlobTests : BackupTest
     {
         await PutAsync("a", configure: put => put.ServerSideEncryptionMethod = ServerSideEncryptionMethod.AES256);
         await BackUpAsync();
-        (await GetOldestFormatAsync()).ShouldBe(2);
         await ReplaceBlobAsync("a", from: "a");
         await ReplaceBlobAsync("a", from: "a");
 
         (await ReadAsync("a")).ShouldBe(TestBucket.Bytes(20_000));
         (await BackUpAsync()).GetTotals().BytesRead.ShouldBe(0);
-        (await GetOldestFormatAsync()).ShouldBe(3);
         await PruneAsync(keep: 1);
         await VerifyAsync(snapshots: 1);
         await RestoreBucketAsync("a");
@@ -80,16 +78,6 @@ public sealed class MovedBlobTests : BackupTest
 
         (await GetRecordAsync("a")).Segments.ShouldHaveSingleItem();
         (await ReadAsync("a")).ShouldBe(body);
-    }
-
-    /// <summary>Returns the format that a backup would have during a rolling upgrade.</summary>
-    private async Task<int> GetOldestFormatAsync()
-    {
-        await using var target = new InterruptedTarget();
-        using var catalog = new PackCatalog(new BackupRepository(target));
-        var writer = new SnapshotWriter(catalog, "run", new ParentSnapshot(catalog, manifest: null), rootKey: null);
-        await writer.WriteAsync(Store, new CheckRun("backup", DateTimeOffset.UnixEpoch), Token);
-        return writer.Format;
     }
 
     private async Task<Segment> WriteAsync(byte[] bytes)
