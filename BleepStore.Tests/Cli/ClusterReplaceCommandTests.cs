@@ -81,7 +81,7 @@ public sealed class ClusterReplaceCommandTests
                     return """{"state":"removed","waiting_for":[]}""";
                 case ("POST", _):
                     changes.Enqueue("POST");
-                    return "{}";
+                    return """{"warnings":[]}""";
                 case (_, "/admin/cluster/nodes"):
                     return $$"""[{"id":"b","addr":"127.0.0.1:9100","state":"{{otherState}}"}{{old}}]""";
                 case (_, "/admin/disks"):

@@ -224,8 +224,7 @@ public sealed class RecordEncodingTests
     }
 
     private static bool IsCommand(Type type) =>
-        type.BaseType is { IsGenericType: true } parent
-        && (parent.GetGenericTypeDefinition() == typeof(MetadataCommand<>) || IsCommand(parent));
+        type.BaseType is { } parent && (parent.Name == typeof(MetadataCommand<>).Name || IsCommand(parent));
 
     private static List<(string Name, string Hex, Func<byte[], string> Again)> Encoded() =>
         [

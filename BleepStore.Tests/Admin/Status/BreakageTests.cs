@@ -156,6 +156,8 @@ public sealed class BreakageTests : IAsyncDisposable
     [InlineData(3)]
     public async Task A_certificate_expires(int daysLeft)
     {
+        // A declared bucket would send an event, whose failure would be the first finding.
+        _store.Settings.Remove("server.buckets.0");
         UseWebhook("https://127.0.0.1:1/");
         _store.Settings["queue.webhook.ca_file"] = WriteCertificate(daysLeft);
         await _store.StartAsync();

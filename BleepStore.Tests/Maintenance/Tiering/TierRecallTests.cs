@@ -64,7 +64,7 @@ public sealed class TierRecallTests : IAsyncLifetime
         );
         (await RecallAsync(ExitCodes.Failure, "cold")).ShouldContain("would move data to tier cold again");
         (await RecallAsync(ExitCodes.Failure, "ice")).ShouldContain("storage.tiers has cold, warm");
-        await _store.Server.Client.DeleteLifecycleConfigurationAsync(Bucket, Token);
+        await RemoveRuleAsync();
         _freeBytes = 449_000;
         (await RecallAsync(ExitCodes.Failure, "cold")).ShouldContain("lacks the free space for 450000 bytes");
         _freeBytes = null;
@@ -109,6 +109,7 @@ public sealed class TierRecallTests : IAsyncLifetime
             .Settings.Keys.Where(key => key.StartsWith("storage.tiers", StringComparison.Ordinal))
             .ToList()
             .ForEach(key => _store.Settings.Remove(key));
+        _store.Settings["server.buckets.0.lifecycle"] = Declared;
         (await Should.ThrowAsync<Exception>(_store.StartAsync)).Message.ShouldContain(
             "No storage tier serves the storage class GLACIER_IR"
         );
@@ -121,7 +122,7 @@ public sealed class TierRecallTests : IAsyncLifetime
     [Fact]
     public async Task A_recall_moves_the_other_versions_and_fails_if_one_is_corrupt_in_the_tier()
     {
-        await _store.Server.Client.DeleteLifecycleConfigurationAsync(Bucket, Token);
+        await RemoveRuleAsync();
         await CorruptTierAsync();
 
         var output = await RecallAsync(ExitCodes.Failure, "cold");
@@ -144,6 +145,12 @@ public sealed class TierRecallTests : IAsyncLifetime
             (string?)JsonNode.Parse(await _store.GetAsync("/health"))!["checks"]?["object_data"]?["status"]
             == "degraded"
         );
+    }
+
+    private async Task RemoveRuleAsync()
+    {
+        _store.Settings.Remove("server.buckets.0.lifecycle");
+        await _store.StartAsync();
     }
 
     private async Task CorruptTierAsync()

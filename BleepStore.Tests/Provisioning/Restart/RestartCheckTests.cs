@@ -175,16 +175,17 @@ public sealed class RestartCheckTests : IAsyncDisposable
     public async Task The_command_asks_every_node_of_a_cluster()
     {
         await using var cluster = new InProcessCluster(count: 3);
-        var (first, second, older) = (cluster.Nodes[0], cluster.Nodes[1], cluster.Nodes[2]);
+        var (first, second, third) = (cluster.Nodes[0], cluster.Nodes[1], cluster.Nodes[2]);
         TestServerOptions? edited = null;
         first.Configure = options => options.HasRestartCheck = true;
         second.Configure = options => (edited = options).HasRestartCheck = true;
+        third.Configure = options => options.HasRestartCheck = true;
         await cluster.StartAsync();
 
         var output = await first.RunSuccessfullyAsync("restart", "check");
         output.ShouldContain("n0: A restart would succeed.");
         output.ShouldContain("n1: A restart would succeed.");
-        output.ShouldContain("n2: Warning: The node has no restart check.");
+        output.ShouldContain("n2: A restart would succeed.");
 
         edited!.Set("server.domains", "s3.example.com");
         (await first.RunSuccessfullyAsync("restart", "check")).ShouldContain(
@@ -198,7 +199,7 @@ public sealed class RestartCheckTests : IAsyncDisposable
         output.ShouldContain("n1: Next: Restore the key file, the cluster secret");
 
         edited.Set("cluster.secret", InProcessCluster.Secret);
-        await older.StopAsync();
+        await third.StopAsync();
         await TestTimeout.UntilAsync(async () =>
             await first.RunAsync("restart", "check") is (1, var text)
             && text.Contains("n2: The node did not report", StringComparison.Ordinal)

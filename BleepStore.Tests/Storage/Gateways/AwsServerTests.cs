@@ -87,7 +87,7 @@ public sealed class AwsServerTests(TestServerFixture upstream) : IClassFixture<T
             },
             Token
         );
-        var environment = EnvironmentFor("");
+        var environment = EnvironmentFor(prefix: null);
         (environment["BLEEPSTORE__STORAGE__AWS__BUCKET"], environment["BLEEPSTORE__STORAGE__AWS__NAMING"]) = (
             bucket,
             "key"
@@ -232,7 +232,7 @@ public sealed class AwsServerTests(TestServerFixture upstream) : IClassFixture<T
 
     private ServerProcessOptions OptionsFor(string prefix) => new() { Environment = EnvironmentFor(prefix) };
 
-    private Dictionary<string, string?> EnvironmentFor(string prefix) =>
+    private Dictionary<string, string?> EnvironmentFor(string? prefix) =>
         new()
         {
             ["BLEEPSTORE__STORAGE__BACKEND"] = "aws",

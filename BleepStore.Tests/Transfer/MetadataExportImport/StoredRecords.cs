@@ -163,6 +163,7 @@ internal static class StoredRecords
             "A restore records the keys that its objects need.",
             "KmsKeyLedger PropertyOf"
         ),
+        new("key-use", StoreMoves.None, "Tracking begins again after a restore.", "KeyUsage name"),
         new("restored_rows", StoreMoves.None, "It exists only during a restore.", "RestoreCommands PositionProperty"),
         new("origin", StoreMoves.None, "Each copy records its own.", "CopyOrigin Property"),
         new("place", StoreMoves.None, "It describes the directory of the home.", "StoreHome PlaceProperty"),
