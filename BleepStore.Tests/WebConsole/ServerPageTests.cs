@@ -193,6 +193,10 @@ public sealed class ServerPageTests(ConsoleFixture bed) : ConsoleTest(bed)
             await Dialog.GetByRole(AriaRole.Button, new() { Name = "Start" }).ClickAsync();
             await Dialog.GetByText("target must be the absolute path of a folder").WaitForAsync();
             await Dialog.GetByLabel("Destination", new() { Exact = true }).FillAsync(folder.FullName);
+
+            // Other tests store SSE-S3 objects, whose key only an encrypted target can hold under this server's root secret.
+            await Dialog.GetByLabel("Backup password").FillAsync("the password of this backup");
+            await Dialog.GetByLabel("Repeat it").FillAsync("the password of this backup");
             await Dialog.GetByRole(AriaRole.Button, new() { Name = "Start" }).ClickAsync();
             await Page.GetByRole(AriaRole.Heading, new() { Name = "Back up now Done" }).WaitForAsync();
             folder.GetFileSystemInfos().ShouldNotBeEmpty();

@@ -45,7 +45,8 @@ public sealed class TabTests(ConsoleFixture fixture) : ConsoleTest(fixture)
         messages.ShouldContain(await added.EvaluateAsync<string>($"{Stored}.token"));
         messages.ShouldNotContain(ServerProcess.SecretKey);
         (await added.EvaluateAsync<int>("localStorage.length")).ShouldBe(0);
-        (await added.Context.CookiesAsync()).ShouldBeEmpty();
+        var cookies = await added.Context.CookiesAsync();
+        cookies.Select(cookie => $"{cookie.Name}={cookie.Value}").ShouldBe([$"bleepstore-console-{Console.Port}=1"]);
         await Link("Users").ClickAsync();
         await Dialog.GetByText("Re-enter your secret key").WaitForAsync();
 

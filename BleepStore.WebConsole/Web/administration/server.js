@@ -164,7 +164,7 @@ export async function backups({ admin, session, signal }) {
       check(
         'Include the root key',
         key,
-        'Anyone with access to the backup can then decrypt it. If you omit the key, store root.key separately, because a restore requires it.',
+        'Anyone with access to an unencrypted backup can then decrypt it. Otherwise, it has only a generated key, sealed under the root secret.',
       ),
     );
   };

@@ -16,7 +16,7 @@ namespace BleepStore.Tests.Faults.Crash.Recording;
 /// <summary>Opens a data directory as the next start would after a power loss, and verifies it against the acknowledged requests.</summary>
 internal sealed class CrashDisk(string directory, History history, long moment)
 {
-    /// <summary>True to delete the database and the root key before the check, and restore them from the pool.</summary>
+    /// <summary>True to delete the database before the check, and restore it from the pool. The placed root key is not on the drives.</summary>
     public bool LosesMetadata { get; init; }
 
     /// <summary>Two levels deep and without sibling directories, whose syncs could hide a missing one.</summary>
@@ -74,7 +74,6 @@ internal sealed class CrashDisk(string directory, History history, long moment)
     private async Task RestoreMetadataAsync(TestServerOptions options, CancellationToken cancellationToken)
     {
         Array.ForEach(Directory.GetFiles(Path.GetDirectoryName(MetadataPath(directory))!), File.Delete);
-        File.Delete(RootKeyPath(directory));
 
         // List the disk that was added later as well, because the metadata records the paths of the recording.
         var disks = Directory
