@@ -149,6 +149,7 @@ public sealed class TierRecallTests : IAsyncLifetime
 
     private async Task RemoveRuleAsync()
     {
+        await _store.StopAsync(isClean: true);
         _store.Settings.Remove("server.buckets.0.lifecycle");
         await _store.StartAsync();
     }
