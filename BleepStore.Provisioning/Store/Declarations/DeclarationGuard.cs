@@ -211,7 +211,7 @@ internal sealed class DeclarationGuard(
             return conflict;
         }
 
-        // Each document encrypts its secret anew, so equal targets have different documents.
+        // Each document encrypts its secret separately, so equal targets have different documents.
         var (before, oldSecret) = await targets.OpenAsync(stored, cancellationToken);
         var (after, newSecret) = await targets.OpenAsync(document, cancellationToken);
         var isSame =
