@@ -76,6 +76,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
             prefix: ""
         );
         tier["storage.tiers.0.aws.bucket"] = "archive";
+        tier.Remove("storage.tiers.0.aws.prefix");
         foreach (var (key, value) in tier)
         {
             settings["BLEEPSTORE__" + key.Replace(".", "__", StringComparison.Ordinal).ToUpperInvariant()] = value;
