@@ -68,7 +68,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")" || exit 1
 
 configuration=${CONFIGURATION:-Release}
 [[ -z $measures ]] || configuration=Debug
-runner=$PWD/BleepStore.Tests/bin/$configuration/net10.0/BleepStore.Tests
+runner=$PWD/BleepStore.Tests/bin/$configuration/net11.0/BleepStore.Tests
 # shellcheck source=eng/parts.sh
 source eng/parts.sh
 # shellcheck source=eng/release-record.sh
@@ -178,7 +178,7 @@ if [[ ($suite == full || $suite == release) && $# == 0 && -z ${BLEEPSTORE_TEST_S
         cp -al "$(dirname "$runner")" "$compiled" && runner=$compiled/BleepStore.Tests
         for library in "$compiled"/*.dll "$compiled"/bleepstore-server/*.dll; do
             name=${library##*/}
-            [[ -f $server/$name ]] && cmp -s "$library" "$server/../net10.0/$name" && cp --remove-destination "$server/$name" "$library"
+            [[ -f $server/$name ]] && cmp -s "$library" "$server/../net11.0/$name" && cp --remove-destination "$server/$name" "$library"
         done
     fi
     # Publishing restored packages for a single runtime. The packaging tests need the portable restore.

@@ -16,8 +16,8 @@ start_coverage() {
     [[ -x $coverage_tool ]] || dotnet tool install dotnet-coverage --version $coverage_version --tool-path "${coverage_tool%/*}" > /dev/null || return
     rm -rf "$tests" "$server" $coverage_output
     mkdir -p $coverage_output
-    cp -R "${tests%/*}/net10.0" "$tests" || return
-    cp -R "${server%/*}/net10.0" "$server" || return
+    cp -R "${tests%/*}/net11.0" "$tests" || return
+    cp -R "${server%/*}/net11.0" "$server" || return
     for project in Cluster Maintenance Metadata Provisioning S3 Storage Transfer; do
         "$coverage_tool" instrument --session-id $coverage_session "$server/BleepStore.$project.dll" > /dev/null || return
         cp "$server/BleepStore.$project".{dll,pdb} "$tests" || return
@@ -37,6 +37,6 @@ stop_coverage() {
 
 report_coverage() {
     stop_coverage || return
-    "BleepStore.Tests/bin/$configuration/net10.0/BleepStore.Tests" list-guards $coverage_output/coverage.xml | tee $coverage_output/guards.txt || return
+    "BleepStore.Tests/bin/$configuration/net11.0/BleepStore.Tests" list-guards $coverage_output/coverage.xml | tee $coverage_output/guards.txt || return
     echo "The list is saved in $coverage_output/guards.txt."
 }

@@ -23,7 +23,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - run: dotnet restore BleepStore.sln --force-evaluate -p:RestoreLockedMode=false
       - name: Push the lock files, and test the result
         env:

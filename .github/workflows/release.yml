@@ -30,7 +30,7 @@ jobs:
           fi
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - name: Check the published packages for high and critical advisories
         run: dotnet restore BleepStore.sln --force -p:FailOnAdvisory=shipped
       - uses: mamba-org/setup-micromamba@v3
@@ -85,7 +85,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - uses: actions/download-artifact@v8
         with:
           name: release

@@ -20,7 +20,7 @@ internal sealed class AppHostRun : IDisposable
             "BleepStore.AppHost",
             "bin",
             RepositoryPaths.Configuration,
-            "net10.0",
+            "net11.0",
             "BleepStore.AppHost"
         );
         var command = new ProcessStartInfo(program, arguments)

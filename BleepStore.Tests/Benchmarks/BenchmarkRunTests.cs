@@ -14,7 +14,7 @@ public sealed class BenchmarkRunTests
         "BleepStore.Benchmarks",
         "bin",
         RepositoryPaths.Configuration,
-        "net10.0",
+        "net11.0",
         "BleepStore.Benchmarks"
     );
 

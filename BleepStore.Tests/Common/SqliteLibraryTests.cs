@@ -79,7 +79,7 @@ public sealed class SqliteLibraryTests : IDisposable
     /// <summary>Copies the portable build, and returns the path of the copy's SQLite library.</summary>
     private string CopyServer()
     {
-        var build = Path.Join(RepositoryPaths.Root, "BleepStore.Api", "bin", RepositoryPaths.Configuration, "net10.0");
+        var build = Path.Join(RepositoryPaths.Root, "BleepStore.Api", "bin", RepositoryPaths.Configuration, "net11.0");
         var native = Path.Join("runtimes", ReleaseBuild.LinuxRuntime, "native");
         Directory.CreateDirectory(_directory.Join("server", native));
         foreach (var file in Directory.GetFiles(build).Append(Path.Join(build, native, BundledFile)))

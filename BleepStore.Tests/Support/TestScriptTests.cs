@@ -8,7 +8,7 @@ namespace BleepStore.Tests.Support;
 public sealed partial class TestScriptTests : IAsyncLifetime
 {
     private const string Setup = """
-        mkdir -p BleepStore.Tests/bin/Release/net10.0 bin docs eng
+        mkdir -p BleepStore.Tests/bin/Release/net11.0 bin docs eng
         cp "$ROOT/test.sh" .
         cp "$ROOT"/eng/*.sh eng
         printf '%s\n' 'core quick 2x all -' 'upgrades release 1 code previous' 'packages release 1 code current' \
@@ -19,7 +19,7 @@ public sealed partial class TestScriptTests : IAsyncLifetime
             chmod +x bin/$program
         done
         cp bin/dotnet format.sh
-        cat > BleepStore.Tests/bin/Release/net10.0/BleepStore.Tests << 'EOF'
+        cat > BleepStore.Tests/bin/Release/net11.0/BleepStore.Tests << 'EOF'
         #!/bin/bash
         [[ $* == *-list* ]] && echo "\"Part\": [\"$MATCHING_PART\"]" && exit
         echo "${BLEEPSTORE_TEST_PART:-$1}" >> bin/calls
@@ -30,7 +30,7 @@ public sealed partial class TestScriptTests : IAsyncLifetime
         while [[ $1 != -xml ]]; do shift; done
         echo "<assembly passed=\"$passed\" failed=\"$failed\" skipped=\"$skipped\">" > "$2"
         EOF
-        chmod +x BleepStore.Tests/bin/Release/net10.0/BleepStore.Tests
+        chmod +x BleepStore.Tests/bin/Release/net11.0/BleepStore.Tests
         git init --quiet
         git add .
         git -c user.name=test -c user.email=test@example.com commit --quiet --message Start

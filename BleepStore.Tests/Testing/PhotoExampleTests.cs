@@ -10,7 +10,7 @@ public sealed class PhotoExampleTests
     public async Task The_tests_of_the_photo_application_pass()
     {
         var runner = RepositoryFiles.Absolute(
-            $"examples/Photos.Tests/bin/{RepositoryPaths.Configuration}/net10.0/Photos.Tests.dll"
+            $"examples/Photos.Tests/bin/{RepositoryPaths.Configuration}/net11.0/Photos.Tests.dll"
         );
 
         var result = await ToolProcess.RunSuccessfullyAsync(

@@ -31,7 +31,7 @@ public sealed class PrivateServerTests
         var locked = JsonNode.Parse(
             File.ReadAllText(RepositoryFiles.Absolute("integrations/BleepStore.TestServer/packages.lock.json"))
         )!;
-        var libraries = locked["dependencies"]!["net10.0"]!
+        var libraries = locked["dependencies"]!["net11.0"]!
             .AsObject()
             .Where(package => !package.Key.Contains("Analyzer", StringComparison.Ordinal))
             .Where(package => package.Key != "Microsoft.DotNet.ApiCompat.Task")

@@ -31,7 +31,7 @@ public sealed class AppHostJourneyTests
             "BleepStore.AppHost",
             "bin",
             RepositoryPaths.Configuration,
-            "net10.0",
+            "net11.0",
             OperatingSystem.IsWindows() ? "BleepStore.AppHost.exe" : "BleepStore.AppHost"
         );
 

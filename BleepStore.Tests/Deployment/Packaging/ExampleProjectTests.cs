@@ -115,7 +115,7 @@ public sealed class ExampleProjectTests(ReleaseBuild release) : IDisposable
         package
             .Entries.Select(entry => entry.FullName)
             .Where(file => file.StartsWith("build", StringComparison.Ordinal))
-            .ShouldBe([$"buildTransitive/net10.0/{name}.targets"]);
+            .ShouldBe([$"buildTransitive/net11.0/{name}.targets"]);
     }
 
     public void Dispose() => _home.Dispose();
@@ -149,7 +149,7 @@ public sealed class ExampleProjectTests(ReleaseBuild release) : IDisposable
             <Project Sdk="{sdk}">
               <PropertyGroup>
                 <OutputType>Exe</OutputType>
-                <TargetFramework>net10.0</TargetFramework>
+                <TargetFramework>net11.0</TargetFramework>
                 <ImplicitUsings>enable</ImplicitUsings>
                 <NuGetAudit>false</NuGetAudit>
                 <RunAnalyzers>false</RunAnalyzers>

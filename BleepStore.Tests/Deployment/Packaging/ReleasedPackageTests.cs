@@ -123,7 +123,7 @@ public sealed class ReleasedPackageTests(ReleaseBuild release)
             <Project Sdk="{sdk}">
               <PropertyGroup>
                 <OutputType>Exe</OutputType>
-                <TargetFramework>net10.0</TargetFramework>
+                <TargetFramework>net11.0</TargetFramework>
                 <ImplicitUsings>enable</ImplicitUsings>
                 <NoWarn>ASPIRE010;NU1900</NoWarn>
                 <RestoreAdditionalProjectSources>{await release.GetDirectoryAsync()}</RestoreAdditionalProjectSources>

@@ -17,7 +17,7 @@ internal sealed class CoreRun : IDisposable
     public CoreRun(string checkout = "bleepstore")
     {
         // The output of the build itself, because the running copy may be compiled for Linux.
-        var build = Path.Join("BleepStore.Tests", "bin", RepositoryPaths.Configuration, "net10.0");
+        var build = Path.Join("BleepStore.Tests", "bin", RepositoryPaths.Configuration, "net11.0");
         var built = Directory.EnumerateFiles(RepositoryFiles.Absolute(build), "*", SearchOption.AllDirectories);
         foreach (var file in RepositoryFiles.Find("").Concat(built))
         {

@@ -68,7 +68,7 @@ internal static class WindowsRuntime
         var text = $"""
             <Project Sdk="Microsoft.NET.Sdk">
               <PropertyGroup>
-                <TargetFramework>net10.0</TargetFramework>
+                <TargetFramework>net11.0</TargetFramework>
               </PropertyGroup>
               <ItemGroup>
                 <PackageDownload Include="Microsoft.NETCore.App.Runtime.win-x64" Version="[{Version}]" />

@@ -43,6 +43,9 @@ internal static class PreviousRelease
                             "dotnet",
                             "publish",
                             directory.Join("BleepStore.Api"),
+                            // It brings the runtime that it was released for, which may no longer be installed.
+                            "--use-current-runtime",
+                            "--self-contained",
                             "-p:RunAnalyzers=false",
                             "-p:NuGetAudit=false",
                             "-p:TreatWarningsAsErrors=false",

@@ -18,7 +18,7 @@ internal static class RepositoryPaths
     public static string ServerExecutable { get; } =
         Environment.GetEnvironmentVariable("BLEEPSTORE_TEST_SERVER") is { Length: > 0 } configured
             ? configured
-            : Path.Combine(Root, "BleepStore.Api", "bin", Configuration, "net10.0", "bleepstore");
+            : Path.Combine(Root, "BleepStore.Api", "bin", Configuration, "net11.0", "bleepstore");
 
     private static string FindRoot()
     {
