@@ -32,7 +32,7 @@ fi
 [[ ${#pages[@]} -gt 0 ]] || exit 0
 tools=BleepStore.Tests/WebConsole/lint
 if ! command -v npm > /dev/null; then
-    echo "The console was not checked: Prettier and ESLint need Node.js and npm."
+    echo "The console was not checked: Prettier and ESLint need Node.js 26."
     [[ ${CI:-} != true ]]
     exit
 fi

@@ -7,10 +7,6 @@ updates:
     groups:
       nuget:
         update-types: [minor, patch]
-    ignore:
-      # From Aspire 17, an AppHost needs the Aspire CLI. Ours must start with only the .NET SDK.
-      - dependency-name: Aspire.*
-        update-types: [version-update:semver-major]
 
   - package-ecosystem: npm
     directories:

@@ -43,8 +43,6 @@ requirements=(
 needs servers && requirements+=(
     "command -v rsync|rsync"
     "command -v curl|curl"
-    "command -v node|nodejs"
-    "command -v npm|npm"
     "test -x /usr/lib/rabbitmq/bin/rabbitmq-server|rabbitmq-server"
     "test -x /usr/sbin/nats-server|nats-server"
     "/usr/bin/python3 -c 'import pika'|python3-pika"
@@ -101,6 +99,8 @@ needs clients && conda_packages+=(kubernetes-helm=4.2.0 kubernetes-server=1.34.3
 [[ $selected == *integrations* || $changed == *OpenTofu* ]] && conda_packages+=(opentofu=1.11.5 terraform-provider-aws=6.46.0)
 needs release && conda_packages+=(docker-compose=2.40.1 seaweedfs=4.18 s5cmd=2.3.0 mkdocs-material=9.7.6 syft=1.44.0)
 needs release && conda_packages+=(minio-server=2023.08.23.10.07.06)
+# Debian's Node.js is too old.
+needs servers && ! node --eval 'process.exit(parseInt(process.versions.node) < 26 ? 1 : 0)' 2> /dev/null && conda_packages+=(nodejs=26.10.0)
 conda_root=$PWD/BleepStore.Tests/bin/tools
 for package in "${conda_packages[@]}"; do
     [[ $package == minio-server=2023.* ]] && export BLEEPSTORE_TEST_MINIO_2023=$conda_root/${package/=/-}/bin/minio && continue
@@ -189,6 +189,7 @@ install_dependencies() {
     needs smoke || return 0
     echo "Checking test dependencies"
     install_system_packages
+    install_conda_packages
     needs servers && install_npm_packages tools/BleepStore.Emulators/node "the Azure and Firestore emulators"
     if needs clients; then
         install_npm_packages BleepStore.Tests/EndToEnd/Clients/js "the JavaScript clients"
@@ -196,5 +197,5 @@ install_dependencies() {
         install_npm_packages BleepStore.Tests/S3/Policies/Aws/node "the policy simulator and its data"
     fi
     needs release && install_npm_packages docs/site "the scripts of the manual's site"
-    install_conda_packages
+    return 0
 }

@@ -10,7 +10,7 @@ namespace BleepStore.AppHost.Services;
 /// </summary>
 internal static class Containers
 {
-    private const string AzuriteImage = "mcr.microsoft.com/azure-storage/azurite:3.37.0";
+    private const string AzuriteImage = "mcr.microsoft.com/azure-storage/azurite:3.38.0";
     private const string EtcdImage = "quay.io/coreos/etcd:v3.5.36";
     private const string KafkaImage = "docker.io/apache/kafka:4.1.0";
 

@@ -131,7 +131,7 @@ internal static class LocalEmulators
         {
             install = builder
                 .AddExecutable(Packages, "npm", scripts, "ci", "--ignore-scripts", "--loglevel=error")
-                .RequiresCommand(Package.Npm)
+                .RequiresCommand(Package.Node)
                 .DescribedAs("Installs the emulators")
                 .AsHelper();
         }

@@ -17,8 +17,9 @@ internal enum HostSystem
 internal sealed record Package(string Name, string Debian, string Homebrew, bool RunsOnWindows)
 {
     public static readonly Package Etcd = new("etcd", "etcd-server", "etcd", RunsOnWindows: true);
-    public static readonly Package Node = new("Node.js", "nodejs", "node", RunsOnWindows: true);
-    public static readonly Package Npm = new("Node.js", "npm", "node", RunsOnWindows: true);
+
+    // Debian's nodejs package is too old for the emulators.
+    public static readonly Package Node = new("Node.js 26", "Node.js 26", "node", RunsOnWindows: true);
     public static readonly Package Postgres = new("PostgreSQL", "postgresql", "postgresql@17", RunsOnWindows: false);
     public static readonly Package RabbitMq = new("RabbitMQ", "rabbitmq-server", "rabbitmq", RunsOnWindows: false);
     public static readonly Package Redis = new("Redis", "redis-server", "redis", RunsOnWindows: false);

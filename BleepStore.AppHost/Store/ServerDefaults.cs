@@ -26,7 +26,9 @@ internal static class ServerDefaults
         int? preferredPort = null
     )
     {
+#pragma warning disable CS0618 // AddDotnetProject would build the server again at every start of the AppHost.
         var server = builder.AddProject<Projects.BleepStore_Api>(name);
+#pragma warning restore CS0618
         server.WithAnnotation(new ServerAnnotation(server)).WithEndpointsInEnvironment(_ => false);
         if (settings.IsPublishing)
             return server.PublishToAzure(settings);

@@ -32,9 +32,9 @@ public sealed class PackageAdviceTests
     }
 
     [Theory]
-    [InlineData("Debian", "Install nodejs and npm")]
+    [InlineData("Debian", "Install Node.js 26")]
     [InlineData("MacOS", "Run 'brew install node'")]
-    [InlineData("Windows", "Install Node.js")]
+    [InlineData("Windows", "Install Node.js 26")]
     public void A_package_with_two_programs_is_named_once(string system, string instruction) =>
-        Package.FindInstruction(Enum.Parse<HostSystem>(system), Package.Node, Package.Npm).ShouldBe(instruction);
+        Package.FindInstruction(Enum.Parse<HostSystem>(system), Package.Node, Package.Node).ShouldBe(instruction);
 }

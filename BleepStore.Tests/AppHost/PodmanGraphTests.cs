@@ -173,7 +173,7 @@ public sealed class PodmanGraphTests
         {
             ["/host/dotnet"] = DotnetRoot,
             ["/host/etcd"] = Locate("etcd", "Debian's etcd-server"),
-            ["/host/node"] = Locate("node", "Debian's nodejs"),
+            ["/host/node"] = Locate("node", "Node.js 26"),
             ["/host/moto"] = FindMoto(),
             ["/host/tests"] = AppContext.BaseDirectory,
             ["/host/emulators"] = RepositoryFiles.Absolute("tools/BleepStore.Emulators/node"),

@@ -15,7 +15,7 @@ public sealed class PartTestFramework : XunitTestFramework
 {
     /// <inheritdoc/>
     protected override ITestFrameworkDiscoverer CreateDiscoverer(Assembly assembly) =>
-        new Discoverer(new XunitTestAssembly(assembly, version: assembly.GetName().Version));
+        new Discoverer(new XunitTestAssembly(assembly, configFilePath: null, assemblyName: null));
 
     private sealed class Discoverer(IXunitTestAssembly assembly) : XunitTestFrameworkDiscoverer(assembly)
     {

@@ -3,7 +3,7 @@ var builder = DistributedApplication.CreateBuilder(args);
 var photos = builder.AddBleepStore("s3").WithDataVolume().AddBucket("photos").WithVersioning().WithSeedFolder("seed");
 
 builder
-    .AddProject<Projects.Photos_Web>("web")
+    .AddDotnetProject("web", "../Photos.Web")
     .WithReference(photos, BleepStoreAccess.Write)
     .WaitFor(photos)
     .WithHttpHealthCheck("/health");

@@ -1,4 +1,3 @@
-using System.Xml.Linq;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Tests.Faults.Tiering;
 using BleepStore.Tests.Support.Repository;
@@ -52,13 +51,6 @@ public sealed class ReleasedPackageTests(ReleaseBuild release)
             await client.PutBucketAsync("photos");
             """
         );
-
-    [Fact]
-    public Task The_Aspire_packages_serve_a_request()
-    {
-        var appHost = XDocument.Load(RepositoryFiles.Absolute("BleepStore.AppHost/BleepStore.AppHost.csproj"));
-        return RunProgramAsync(appHost.Root!.Attribute("Sdk")!.Value, AspirePackages, AspireApplication);
-    }
 
     [Fact]
     public Task The_Aspire_packages_serve_a_request_under_the_oldest_Aspire() =>

@@ -94,7 +94,7 @@ internal static class ClientTable
         new("curl", "curl --aws-sigv4 aws:amz:us-east-1:s3 --version", "curl 7.75 or newer", SignedCurl),
     ];
 
-    private const string NodePackages = "nodejs, and `npm ci` in BleepStore.Tests/EndToEnd/Clients/js";
+    private const string NodePackages = "Node.js 26, and `npm ci` in BleepStore.Tests/EndToEnd/Clients/js";
 
     private const string SignedCurl = """
         # curl 7.88 sends no x-amz-content-sha256 and signs the hash of nothing with -T.

@@ -75,11 +75,14 @@ export async function copyObject(s3, source, target, { isMove, isNew, grants, me
   } catch (e) {
     if (e.status === 412 || e.code === 'PreconditionFailed') {
       if (isNew && (await isCopy(s3, source, current, target, signal).catch(unlessUnreadable))) return current.etag;
-      throw new Error('The file changed during the copy, or a different file has its name at the destination.');
+      throw new Error('The file changed during the copy, or a different file has its name at the destination.', {
+        cause: e,
+      });
     }
     if (e.code === 'AccessDenied' && Object.keys(protection).length)
       throw new Error(
         `${explain(e).replace(/\.?$/, '.')} Keeping this file’s ACL, retention or legal hold requires permission to set them.`,
+        { cause: e },
       );
     throw e;
   }

@@ -123,7 +123,7 @@ async function encodedText(s3, bucket, item, encoding, signal) {
   } catch (e) {
     if (isAbort(e) || e.status > 0) throw e;
     await s3.head(bucket, item.key, item.version, signal);
-    throw new Error(`The file’s Content-Encoding is ${encoding}, but the browser cannot decode it.`);
+    throw new Error(`The file’s Content-Encoding is ${encoding}, but the browser cannot decode it.`, { cause: e });
   }
   return [
     h('pre', { tabindex: '0', 'aria-label': 'Content' }, shown.slice(0, SHOWN)),
