@@ -314,7 +314,10 @@ internal sealed class AdminCommands(CommandBuilder cli)
                     )
                 )
                 {
-                    await cli.Errors.WriteLineAsync("bleepstore: canceled; no dead letters were deleted.");
+                    await cli.Errors.WriteLineAsync(
+                        "bleepstore: canceled; no dead letters were deleted.",
+                        CancellationToken.None
+                    );
                     return ExitCodes.Failure;
                 }
 
@@ -329,7 +332,8 @@ internal sealed class AdminCommands(CommandBuilder cli)
                 if (dropsAll && scope.Length == 0)
                 {
                     await cli.Errors.WriteLineAsync(
-                        "bleepstore: deleted all dead letters, because no LETTER was given."
+                        "bleepstore: deleted all dead letters, because no LETTER was given.",
+                        CancellationToken.None
                     );
                 }
 
@@ -344,7 +348,7 @@ internal sealed class AdminCommands(CommandBuilder cli)
         {
             await foreach (var line in client.ReadLinesAsync(EventRoutes.StreamEvents.Call(), cancellationToken))
             {
-                await cli.Output.WriteLineAsync(line);
+                await cli.Output.WriteLineAsync(line, CancellationToken.None);
                 await cli.Output.FlushAsync(cancellationToken);
             }
         }

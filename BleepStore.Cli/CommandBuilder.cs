@@ -129,7 +129,10 @@ internal sealed class CommandBuilder(
         if (target.Local is { IsDefault: true, Record: var server } && HostServers.Describe(server) != _defaultServer)
         {
             _defaultServer = HostServers.Describe(server);
-            await errors.WriteLineAsync($"bleepstore: note: Using this host's server at {_defaultServer}.");
+            await errors.WriteLineAsync(
+                $"bleepstore: note: Using this host's server at {_defaultServer}.",
+                CancellationToken.None
+            );
         }
 
         return target;

@@ -64,7 +64,7 @@ internal static class Program
 
     private static async Task<int> BuildAsync(Task<string> build)
     {
-        await Console.Out.WriteLineAsync($"Built {await build}");
+        await Console.Out.WriteLineAsync($"Built {await build}", CancellationToken.None);
         return 0;
     }
 }

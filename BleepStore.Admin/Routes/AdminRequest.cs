@@ -127,10 +127,7 @@ internal sealed class AdminRequest(
     // JsonException messages mention internal type names, which are meaningless to API clients.
     private static string DescribeError<T>(JsonException e)
     {
-        var names = string.Join(
-            ", ",
-            AdminResponse.Json.GetTypeInfo(typeof(T)).Properties.Select(property => property.Name)
-        );
+        var names = string.Join(", ", AdminResponse.Json.GetTypeInfo<T>().Properties.Select(property => property.Name));
         var location = e.Path is { Length: > 1 } path ? $"; the error is at {path}" : "";
         return $"The body must be one JSON object without duplicate properties. Allowed properties: {names}{location}.";
     }

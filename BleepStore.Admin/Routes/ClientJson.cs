@@ -24,6 +24,5 @@ internal static class ClientJson
     /// <summary>Parses a response, or one line of a stream.</summary>
     /// <exception cref="JsonException">The text is not JSON of this type.</exception>
     public static T Parse<T>(string json) =>
-        JsonSerializer.Deserialize(json, (JsonTypeInfo<T>)Options.GetTypeInfo(typeof(T)))
-        ?? throw new JsonException("The response is null.");
+        JsonSerializer.Deserialize(json, Options.GetTypeInfo<T>()) ?? throw new JsonException("The response is null.");
 }

@@ -68,14 +68,14 @@ internal static class CommandLineApp
         var parsed = root.Parse(ServerCommand.Normalize(arguments));
         if (UsageErrors.Find(parsed) is { } error)
         {
-            await safeErrors.WriteLineAsync("bleepstore: " + error);
+            await safeErrors.WriteLineAsync("bleepstore: " + error, CancellationToken.None);
             return ExitCodes.Usage;
         }
 
         safeOutput.Format = CommandConventions.FindFormat(parsed);
         if (CommandConventions.FindWarning(parsed) is { } warning)
         {
-            await safeErrors.WriteLineAsync("bleepstore: warning: " + warning);
+            await safeErrors.WriteLineAsync("bleepstore: warning: " + warning, CancellationToken.None);
         }
 
         var configuration = new InvocationConfiguration

@@ -120,7 +120,7 @@ internal sealed class ConfigCommand(CommandBuilder cli)
         if (isJson)
         {
             await cli.Output.WriteLineAsync(
-                JsonSerializer.Serialize(result, CommandJson.Output.GetTypeInfo(typeof(ConfigCheckResult)))
+                JsonSerializer.Serialize(result, CommandJson.Output.GetTypeInfo<ConfigCheckResult>())
             );
         }
         else

@@ -101,7 +101,10 @@ internal sealed class DevCommand(CommandBuilder cli)
             {
                 var hasConsole = server.Services.GetRequiredService<ConsoleAddresses>().IsEnabled;
                 var admin = hasConsole ? "console and admin API" : "admin API";
-                await cli.Output.WriteLineAsync($"S3 on {server.S3Url}, {admin} on {server.AdminUrl}");
+                await cli.Output.WriteLineAsync(
+                    $"S3 on {server.S3Url}, {admin} on {server.AdminUrl}",
+                    CancellationToken.None
+                );
             }
 
             await signals.WaitAsync(CancellationToken.None);

@@ -76,7 +76,10 @@ internal static class WindowsService
         else
         {
             // Exit without reporting a stop. Only then does Windows record a failure and run the service's recovery actions.
-            await Console.Error.WriteLineAsync($"bleepstore: the service ended with exit code {exitCode}.");
+            await Console.Error.WriteLineAsync(
+                $"bleepstore: the service ended with exit code {exitCode}.",
+                CancellationToken.None
+            );
             WindowsCalls.Exit(exitCode);
         }
 

@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using Azure.Storage.Blobs;
 using static BleepStore.AppHost.Services.EmulatorAccounts;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
 using BleepStore.Cli.Checks;
 using BleepStore.Cli.Printing;
 using BleepStore.Common;
@@ -123,7 +122,10 @@ internal static class BackupCommand
                     continue;
                 }
 
-                await errors.WriteLineAsync(SnapshotCheck.CorruptFile(BackupLayout.ManifestOf(name), name).ToString());
+                await errors.WriteLineAsync(
+                    SnapshotCheck.CorruptFile(BackupLayout.ManifestOf(name), name).ToString(),
+                    CancellationToken.None
+                );
                 exitCode = ExitCodes.DamageFound;
                 continue;
             }
@@ -139,22 +141,20 @@ internal static class BackupCommand
                 : "";
             await output.WriteLineAsync(
                 arguments.IsJson
-                    ? JsonSerializer.Serialize(
-                        SnapshotView.Of(snapshot),
-                        (JsonTypeInfo<SnapshotView>)OneLine.GetTypeInfo(typeof(SnapshotView))
-                    )
+                    ? JsonSerializer.Serialize(SnapshotView.Of(snapshot), OneLine.GetTypeInfo<SnapshotView>())
                     : $"{name}  {Plural.PlainCount(snapshot.Objects, "object")} in {Plural.PlainCount(snapshot.Buckets, "bucket")}, "
                         + ByteSizes.Describe(snapshot.Bytes)
                         + incomplete
                         + rootKey
                         + takenAt
-                        + timeline
+                        + timeline,
+                CancellationToken.None
             );
         }
 
         if (names.IsEmpty)
         {
-            await errors.WriteLineAsync($"No snapshots found in {target.Name}.");
+            await errors.WriteLineAsync($"No snapshots found in {target.Name}.", CancellationToken.None);
         }
 
         return exitCode;
@@ -227,7 +227,10 @@ internal static class BackupCommand
                 [.. result.Incomplete],
                 result.FreedBytes
             );
-            await output.WriteLineAsync(JsonSerializer.Serialize(view, OneLine.GetTypeInfo(typeof(PruneView))));
+            await output.WriteLineAsync(
+                JsonSerializer.Serialize(view, OneLine.GetTypeInfo<PruneView>()),
+                CancellationToken.None
+            );
             return exitCode;
         }
 
@@ -244,24 +247,29 @@ internal static class BackupCommand
             );
         foreach (var line in lines.Order(StringComparer.Ordinal))
         {
-            await output.WriteLineAsync(line);
+            await output.WriteLineAsync(line, CancellationToken.None);
         }
 
         if (result.TimelineCount > 1)
         {
             await output.WriteLineAsync(
                 $"prune: --keep applies separately to each of {result.TimelineCount} timelines (one for each copy of the store). "
-                    + "Use --merge-timelines to count all snapshots together."
+                    + "Use --merge-timelines to count all snapshots together.",
+                CancellationToken.None
             );
         }
 
         if (result.Leftovers is { } cause)
         {
-            await output.WriteLineAsync($"prune: Some files may still hold data that no snapshot uses. {cause}");
+            await output.WriteLineAsync(
+                $"prune: Some files may still hold data that no snapshot uses. {cause}",
+                CancellationToken.None
+            );
         }
 
         await output.WriteLineAsync(
-            $"prune: {Plural.PlainCount(result.Removed.Count, "snapshot")} {removed} from {target.Name}, freeing {ByteSizes.Describe(result.FreedBytes)}"
+            $"prune: {Plural.PlainCount(result.Removed.Count, "snapshot")} {removed} from {target.Name}, freeing {ByteSizes.Describe(result.FreedBytes)}",
+            CancellationToken.None
         );
         return exitCode;
     }

@@ -99,10 +99,10 @@ internal static class RestoreCommand
             await OfflineSnapshot.TakeAsync(options, host, errors, signals.Stop);
             await RemindOfNewKeyAsync(key, RootKeyFile.DescribeSource(options, environment), errors);
             await EncryptedTargetCommands.ExtractAfterRestoreAsync(manifest, options, errors);
-            await errors.WriteLineAsync(notice);
+            await errors.WriteLineAsync(notice, CancellationToken.None);
             if (exitCode == ExitCodes.DamageFound)
             {
-                await errors.WriteLineAsync(PartialNotice);
+                await errors.WriteLineAsync(PartialNotice, CancellationToken.None);
             }
         }
 
@@ -181,7 +181,8 @@ internal static class RestoreCommand
         }
 
         await errors.WriteLineAsync(
-            $"bleepstore: Continuing the interrupted restore, which has stored {ByteSizes.Describe(keptBytes)}."
+            $"bleepstore: Continuing the interrupted restore, which has stored {ByteSizes.Describe(keptBytes)}.",
+            CancellationToken.None
         );
         return leftovers.Kept;
     }
@@ -208,12 +209,12 @@ internal static class RestoreCommand
         var manifest = await manifests.ReadAsync(name, report, cancellationToken);
         if (await Timelines.FindWarningAsync(repository, selector, manifest, cancellationToken) is { } warning)
         {
-            await errors.WriteLineAsync(warning);
+            await errors.WriteLineAsync(warning, CancellationToken.None);
         }
 
         if (await manifests.FindWarningAsync(selector, cancellationToken) is { } later)
         {
-            await errors.WriteLineAsync(later);
+            await errors.WriteLineAsync(later, CancellationToken.None);
         }
 
         var survey = await SnapshotSurvey.RunAsync(repository, manifest, cancellationToken);
@@ -260,7 +261,8 @@ internal static class RestoreCommand
         foreach (var problem in missing)
         {
             await errors.WriteLineAsync(
-                $"bleepstore: {LogText.EscapeControls(problem)} They were restored, but are unreadable until the server has that key."
+                $"bleepstore: {LogText.EscapeControls(problem)} They were restored, but are unreadable until the server has that key.",
+                CancellationToken.None
             );
         }
 

@@ -32,7 +32,8 @@ internal static class RestoreEffects
             await errors.WriteLineAsync(
                 $"bleepstore: warning: Restored objects are already due to expire, for example in bucket {LogText.Escape(bucket)}. "
                     + "The store will not delete them until you claim it or run 'bleepstore storage resume-expiration'. "
-                    + "To keep the objects, change the lifecycle rules first."
+                    + "To keep the objects, change the lifecycle rules first.",
+                CancellationToken.None
             );
         }
 
@@ -66,12 +67,14 @@ internal static class RestoreEffects
             {
                 await errors.WriteLineAsync(
                     "bleepstore: warning: These access keys work in the restored store, even if they were revoked after the snapshot. "
-                        + "Before clients can reach the server, repeat any revocation with 'bleepstore user key disable', and any later change of a policy."
+                        + "Before clients can reach the server, repeat any revocation with 'bleepstore user key disable', and any later change of a policy.",
+                    CancellationToken.None
                 );
             }
 
             await errors.WriteLineAsync(
-                $"  {LogText.Escape(key.AccessKey)}  {LogText.Escape(key.DisplayName)}  account {LogText.Escape(key.AccountId)}"
+                $"  {LogText.Escape(key.AccessKey)}  {LogText.Escape(key.DisplayName)}  account {LogText.Escape(key.AccountId)}",
+                CancellationToken.None
             );
         }
     }

@@ -163,7 +163,9 @@ internal sealed class RewindCommand(CommandBuilder cli)
             start = line.Start ?? start;
             problem = line.Error ?? problem;
             isComplete = line.Summary is { Complete: true };
-            await (isJson ? cli.Output.WriteLineAsync(text) : PrintAsync(line, subject, request));
+            await (
+                isJson ? cli.Output.WriteLineAsync(text, CancellationToken.None) : PrintAsync(line, subject, request)
+            );
         }
 
         return isComplete ? ExitCodes.Success : ExitCodes.Failure;

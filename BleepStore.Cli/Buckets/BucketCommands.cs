@@ -126,7 +126,7 @@ internal sealed class BucketCommands(CommandBuilder cli)
         await cli.PrintAsync(_key.FormatScript(parsed, key));
         foreach (var conflict in BucketKey.ListConflicts(cli.Environment))
         {
-            await cli.Errors.WriteLineAsync($"bleepstore: warning: {conflict}");
+            await cli.Errors.WriteLineAsync($"bleepstore: warning: {conflict}", CancellationToken.None);
         }
 
         return null;
@@ -269,7 +269,8 @@ internal sealed class BucketCommands(CommandBuilder cli)
                 if (await send(new Connection(client, target, server), parsed, cancellationToken) is { } result)
                 {
                     await cli.Output.WriteLineAsync(
-                        JsonSerializer.Serialize(result, CommandJson.Output.GetTypeInfo(result.GetType()))
+                        JsonSerializer.Serialize(result, CommandJson.Output.GetTypeInfo(result.GetType())),
+                        CancellationToken.None
                     );
                 }
 

@@ -97,7 +97,7 @@ internal sealed class CompressionCommand(CommandBuilder cli)
                 )
                 {
                     shown = progress;
-                    await cli.Errors.WriteLineAsync(progress);
+                    await cli.Errors.WriteLineAsync(progress, CancellationToken.None);
                 }
             }
         }

@@ -68,7 +68,10 @@ internal sealed class OfflineCheck(CommandBuilder cli, CheckPlan plan, CheckResu
         }
         catch (Exception e) when (e is IOException or InvalidDataException)
         {
-            await errors.WriteLineAsync($"bleepstore: warning: Failed to load the root key. {e.Message}");
+            await errors.WriteLineAsync(
+                $"bleepstore: warning: Failed to load the root key. {e.Message}",
+                CancellationToken.None
+            );
             return null;
         }
     }
@@ -85,7 +88,7 @@ internal sealed class OfflineCheck(CommandBuilder cli, CheckPlan plan, CheckResu
         await using var store = await StoreOpener.OpenForCheckAsync(options, plan.MayRepair, host, stop);
         if (store.Ownership.Mismatch is { } mismatch)
         {
-            await cli.Errors.WriteLineAsync($"bleepstore: warning: {mismatch}");
+            await cli.Errors.WriteLineAsync($"bleepstore: warning: {mismatch}", CancellationToken.None);
         }
 
         var keys = await FindKeysAsync(options, host.Variables, store.Metadata, cli.Errors, stop);

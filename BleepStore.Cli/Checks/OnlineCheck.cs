@@ -24,7 +24,7 @@ internal sealed class OnlineCheck(CommandBuilder cli, CheckPlan plan, CheckResul
 
         using var client = await target.ConnectAsync(stop);
         var scope = await ReadScopeAsync(client, stop);
-        await cli.Errors.WriteLineAsync($"check: using the running server at {client.Server}");
+        await cli.Errors.WriteLineAsync($"check: using the running server at {client.Server}", CancellationToken.None);
         if (plan.IsDeep)
         {
             await Task.WhenAll(scope.OtherNodes.Select(ScrubNodeAsync).Prepend(ScrubNodeAsync(node: null)));

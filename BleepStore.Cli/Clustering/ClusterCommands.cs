@@ -181,7 +181,7 @@ internal sealed class ClusterCommands(CommandBuilder cli)
         var exitCode = await cli.PrintAsync(
             "Converted the cluster to a standalone store. Set cluster.enabled to false, start the server, and back up its root key."
         );
-        await cli.Errors.WriteLineAsync(HoldNotice.ForStandaloneConversion());
+        await cli.Errors.WriteLineAsync(HoldNotice.ForStandaloneConversion(), CancellationToken.None);
         return exitCode;
     }
 
@@ -212,7 +212,7 @@ internal sealed class ClusterCommands(CommandBuilder cli)
                 + "On each of the other nodes, delete the contents of cluster.data_dir and nothing else. "
                 + "Then, one node at a time, run 'bleepstore cluster add ADDRESS' and start the node."
         );
-        await cli.Errors.WriteLineAsync(HoldNotice.ForRecovery());
+        await cli.Errors.WriteLineAsync(HoldNotice.ForRecovery(), CancellationToken.None);
         return exitCode;
     }
 
@@ -298,14 +298,15 @@ internal sealed class ClusterCommands(CommandBuilder cli)
                 ? null
                 : JsonSerializer.Serialize(
                     new ClusterRoutes.AddedNode(atAddress.Addr, atAddress.State, []),
-                    AdminResponse.Json.GetTypeInfo(typeof(ClusterRoutes.AddedNode))
+                    AdminResponse.Json.GetTypeInfo<ClusterRoutes.AddedNode>()
                 );
         if (old is null && added is not null)
         {
             await cli.Errors.WriteLineAsync(
                 TerminalText.Escape(
                     $"bleepstore: warning: {name} is not a member, and {address} already is. Nothing was changed."
-                )
+                ),
+                CancellationToken.None
             );
             return added;
         }
@@ -339,7 +340,7 @@ internal sealed class ClusterCommands(CommandBuilder cli)
     {
         var warning =
             $"{parsed.GetValue(_node)} is not a member, so this command only adds {parsed.GetValue(_address)}.";
-        await cli.Errors.WriteLineAsync($"bleepstore: warning: {TerminalText.Escape(warning)}");
+        await cli.Errors.WriteLineAsync($"bleepstore: warning: {TerminalText.Escape(warning)}", CancellationToken.None);
         if (!parsed.GetValue(_plan.DryRun))
         {
             return await AddAsync(client, parsed, cancellationToken);
@@ -417,7 +418,7 @@ internal sealed class ClusterCommands(CommandBuilder cli)
             ];
             foreach (var line in lines.Except(reported, StringComparer.Ordinal))
             {
-                await cli.Errors.WriteLineAsync($"bleepstore: {TerminalText.Escape(line)}");
+                await cli.Errors.WriteLineAsync($"bleepstore: {TerminalText.Escape(line)}", CancellationToken.None);
             }
 
             reported = lines;

@@ -194,7 +194,10 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
                     var warning in response.Headers.TryGetValues(ServerRoleGuard.WarningHeader, out var all) ? all : []
                 )
                 {
-                    await Warnings.WriteLineAsync($"bleepstore: warning: {LogText.EscapeControls(warning)}");
+                    await Warnings.WriteLineAsync(
+                        $"bleepstore: warning: {LogText.EscapeControls(warning)}",
+                        CancellationToken.None
+                    );
                 }
 
                 return response;

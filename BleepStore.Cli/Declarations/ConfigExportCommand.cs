@@ -143,7 +143,7 @@ internal sealed class ConfigExportCommand(CommandBuilder cli)
         );
         foreach (var message in messages)
         {
-            await cli.Errors.WriteLineAsync("bleepstore: " + message);
+            await cli.Errors.WriteLineAsync("bleepstore: " + message, CancellationToken.None);
         }
 
         return hasOmitted ? ExitCodes.Failure : ExitCodes.Success;

@@ -186,7 +186,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
                 .AsArray()
                 .FirstOrDefault(each => (string?)each!["id"] == disk.Id);
             json = listed?.ToJsonString(AdminResponse.Json)
-                ?? JsonSerializer.Serialize(disk, AdminResponse.Json.GetTypeInfo(typeof(DiskView)));
+                ?? JsonSerializer.Serialize(disk, AdminResponse.Json.GetTypeInfo<DiskView>());
         }
 
         return await PrintAsync(
@@ -343,7 +343,10 @@ internal sealed class DiskCommands(CommandBuilder cli)
 
                 foreach (var line in lines.Except(reported, StringComparer.Ordinal))
                 {
-                    await cli.Errors.WriteLineAsync($"bleepstore: waiting: {TerminalText.Escape(line)}");
+                    await cli.Errors.WriteLineAsync(
+                        $"bleepstore: waiting: {TerminalText.Escape(line)}",
+                        CancellationToken.None
+                    );
                 }
 
                 reported = lines;

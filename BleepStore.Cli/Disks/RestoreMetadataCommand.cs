@@ -127,7 +127,7 @@ internal sealed class RestoreMetadataCommand(CommandBuilder cli)
         );
         var exitCode = await cli.PrintAsync(
             parsed.GetValue(_json)
-                ? JsonSerializer.Serialize(result, CommandJson.Output.GetTypeInfo(typeof(RestoredMetadata)))
+                ? JsonSerializer.Serialize(result, CommandJson.Output.GetTypeInfo<RestoredMetadata>())
                 : Describe(restored)
         );
         if (isNewHome)
@@ -148,7 +148,8 @@ internal sealed class RestoreMetadataCommand(CommandBuilder cli)
                     eventTargets: [],
                     holdsExpiration: false,
                     cancellationToken
-                )
+                ),
+                CancellationToken.None
             );
         }
 

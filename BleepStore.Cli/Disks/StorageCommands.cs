@@ -189,9 +189,7 @@ internal sealed class StorageCommands(CommandBuilder cli)
         );
         await OfflineSnapshot.TakeAsync(options, environment, cli.Errors, cancellationToken);
         var view = OwnershipView.Of(options, ownership, kept) with { Storage = new DiskLocations(options).Describe() };
-        return await cli.PrintAsync(
-            JsonSerializer.Serialize(view, AdminResponse.Json.GetTypeInfo(typeof(OwnershipView)))
-        );
+        return await cli.PrintAsync(JsonSerializer.Serialize(view, AdminResponse.Json.GetTypeInfo<OwnershipView>()));
     }
 
     private async Task<int> ClaimAllAsync(ParseResult parsed, ServerTarget target, CancellationToken cancellationToken)
@@ -213,7 +211,8 @@ internal sealed class StorageCommands(CommandBuilder cli)
         if (await Task.WhenAny(claim, Task.Delay(QuietWait, cancellationToken)) != claim)
         {
             await cli.Errors.WriteLineAsync(
-                "bleepstore: Checking that the original has stopped. At a provider, this takes up to 90 seconds."
+                "bleepstore: Checking that the original has stopped. At a provider, this takes up to 90 seconds.",
+                CancellationToken.None
             );
         }
 
@@ -233,7 +232,7 @@ internal sealed class StorageCommands(CommandBuilder cli)
             var (text, _) in client.StreamAsync(call, line => line.Type == "summary", Unfinished, cancellationToken)
         )
         {
-            await cli.Output.WriteLineAsync(text);
+            await cli.Output.WriteLineAsync(text, CancellationToken.None);
         }
 
         return ExitCodes.Success;

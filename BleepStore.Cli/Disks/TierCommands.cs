@@ -169,15 +169,15 @@ internal sealed class TierCommands(CommandBuilder cli)
             isComplete = line.Summary is { Complete: true };
             if (parsed.GetValue(_json))
             {
-                await cli.Output.WriteLineAsync(text);
+                await cli.Output.WriteLineAsync(text, CancellationToken.None);
             }
             else if (line.Summary is not null)
             {
-                await cli.Output.WriteLineAsync(Describe(line.Summary, request));
+                await cli.Output.WriteLineAsync(Describe(line.Summary, request), CancellationToken.None);
             }
             else if (line.Progress is not null && Describe(line.Progress) is var progress && progress != shown)
             {
-                await cli.Errors.WriteLineAsync(shown = progress);
+                await cli.Errors.WriteLineAsync(shown = progress, CancellationToken.None);
             }
         }
 

@@ -200,7 +200,7 @@ internal sealed class ConversionCommands(CommandBuilder cli)
         var exitCode = await cli.PrintAsync("Confirmed the conversion. All nodes accept writes.");
         if (!options.Tiers.IsEmpty)
         {
-            await cli.Errors.WriteLineAsync(HoldNotice.ForDatabaseConversion());
+            await cli.Errors.WriteLineAsync(HoldNotice.ForDatabaseConversion(), CancellationToken.None);
         }
 
         return exitCode;

@@ -213,7 +213,8 @@ internal sealed class ImportCommand(CommandBuilder cli)
         await cli.Output.WriteLineAsync(
             parsed.GetValue(_json)
                 ? counts.ToJsonString()
-                : $"import: {Describe(progress, settings.IsDryRun, verifies)}"
+                : $"import: {Describe(progress, settings.IsDryRun, verifies)}",
+            CancellationToken.None
         );
         return progress[ImportCount.Failed] == 0 ? ExitCodes.Success : ExitCodes.Failure;
     }

@@ -83,7 +83,8 @@ internal sealed class ImportIamCommand(CommandBuilder cli)
                 CultureInfo.InvariantCulture,
                 $"import iam{(isDryRun ? " (dry run)" : "")}: {report.Created.Length} created, {report.Updated.Length} updated, "
                     + $"{report.Deleted.Length} deleted, {report.Unchanged} unchanged, {report.Problems.Length} not preserved"
-            )
+            ),
+            CancellationToken.None
         );
         return exitCode;
     }

@@ -135,7 +135,8 @@ internal sealed class MetaCommands(CommandBuilder cli)
                 : string.Create(
                     CultureInfo.InvariantCulture,
                     $"export: {count} entries from {options.Metadata.Location} written to {path}"
-                )
+                ),
+            CancellationToken.None
         );
         return ExitCodes.Success;
     }
@@ -147,7 +148,8 @@ internal sealed class MetaCommands(CommandBuilder cli)
         {
             await cli.Errors.WriteLineAsync(
                 $"bleepstore: warning: The export omits {queue.Events} pending events and {queue.DeadLetters} dead letters. "
-                    + "To deliver them first, start the server, and run 'bleepstore events redrive' for the dead letters."
+                    + "To deliver them first, start the server, and run 'bleepstore events redrive' for the dead letters.",
+                CancellationToken.None
             );
         }
     }
@@ -162,7 +164,8 @@ internal sealed class MetaCommands(CommandBuilder cli)
         {
             await cli.Errors.WriteLineAsync(
                 $"bleepstore: warning: {metadata.Engine} does not support snapshots. "
-                    + "If clients write during the export, the file may include some of their changes and miss others."
+                    + "If clients write during the export, the file may include some of their changes and miss others.",
+                CancellationToken.None
             );
             return metadata;
         }

@@ -92,7 +92,7 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
 
             if (!parsed.GetValue(_dryRun) && export.StoreId is not null)
             {
-                await cli.Errors.WriteLineAsync(HoldNotice.ForImport());
+                await cli.Errors.WriteLineAsync(HoldNotice.ForImport(), CancellationToken.None);
             }
 
             return exitCode;
@@ -191,7 +191,7 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         var locks = isDryRun ? report.Locks.Describe() : [];
         foreach (var line in locks.Select(text => $"warning: {text}").Concat(report.Lines))
         {
-            await cli.Errors.WriteLineAsync($"bleepstore: {LogText.EscapeControls(line)}");
+            await cli.Errors.WriteLineAsync($"bleepstore: {LogText.EscapeControls(line)}", CancellationToken.None);
         }
 
         if (report.HasErrors)
@@ -217,7 +217,7 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         }
 
         await import.ApplyAsync(cancellationToken);
-        await cli.Output.WriteLineAsync(json ?? $"import: {summary}");
+        await cli.Output.WriteLineAsync(json ?? $"import: {summary}", CancellationToken.None);
         return ExitCodes.Success;
     }
 
@@ -368,7 +368,8 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         }
 
         await cli.Errors.WriteLineAsync(
-            $"bleepstore: warning: Object data was not checked. {reason} Run 'bleepstore check' before serving."
+            $"bleepstore: warning: Object data was not checked. {reason} Run 'bleepstore check' before serving.",
+            CancellationToken.None
         );
         return null;
     }

@@ -59,7 +59,8 @@ internal sealed class HealthCommand(CommandBuilder cli)
             await cli.Output.WriteLineAsync(
                 isIndented && response.Content.Headers.ContentType?.MediaType == "application/json"
                     ? JsonNode.Parse(text)?.ToString()
-                    : text
+                    : text,
+                CancellationToken.None
             );
             return response.IsSuccessStatusCode ? ExitCodes.Success : ExitCodes.Failure;
         }

@@ -201,7 +201,10 @@ internal sealed class StatusCommand(CommandBuilder cli)
 
                 foreach (var obstacle in obstacles.Except(reported, StringComparer.Ordinal))
                 {
-                    await cli.Errors.WriteLineAsync($"bleepstore: waiting: {TerminalText.Escape(obstacle)}");
+                    await cli.Errors.WriteLineAsync(
+                        $"bleepstore: waiting: {TerminalText.Escape(obstacle)}",
+                        CancellationToken.None
+                    );
                 }
 
                 reported = obstacles;

@@ -37,9 +37,16 @@ internal sealed class TerminalWriter(TextWriter destination) : TextWriter
 
     public override void WriteLine(string? value) => destination.Write(Line(value));
 
-    public override Task WriteAsync(string? value) => destination.WriteAsync(Escape(value));
+    public override Task WriteAsync(string? value) => WriteAsync(value.AsMemory(), CancellationToken.None);
 
-    public override Task WriteLineAsync(string? value) => destination.WriteAsync(Line(value));
+    public override Task WriteLineAsync(string? value) => WriteLineAsync(value.AsMemory(), CancellationToken.None);
+
+    // The overloads with a string and a token call these two.
+    public override Task WriteAsync(ReadOnlyMemory<char> buffer, CancellationToken cancellationToken = default) =>
+        destination.WriteAsync(Escape(buffer.ToString()), cancellationToken);
+
+    public override Task WriteLineAsync(ReadOnlyMemory<char> buffer, CancellationToken cancellationToken = default) =>
+        destination.WriteAsync(Line(buffer.ToString()), cancellationToken);
 
     public override void Flush() => destination.Flush();
 

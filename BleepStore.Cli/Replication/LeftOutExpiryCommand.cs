@@ -32,7 +32,8 @@ internal sealed class LeftOutExpiryCommand(CommandBuilder cli)
                 await client.CallAsync(LeftOutExpiryRoutes.PutLeftOutExpiry.Call(bucket, setting), token);
                 var effect = isEnabled ? "may now permanently delete" : "keep";
                 await cli.Output.WriteLineAsync(
-                    $"The lifecycle rules of {bucket} {effect} the versions that replication left out."
+                    $"The lifecycle rules of {bucket} {effect} the versions that replication left out.",
+                    CancellationToken.None
                 );
                 return ExitCodes.Success;
             }

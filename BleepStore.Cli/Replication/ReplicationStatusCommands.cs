@@ -123,7 +123,10 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
             await cli.PrintAsync(parsed.GetValue(_json) ? json : Format(last));
             if (name == "backfill")
             {
-                await (parsed.GetValue(_json) ? cli.Errors : cli.Output).WriteLineAsync(BackfillNote);
+                await (parsed.GetValue(_json) ? cli.Errors : cli.Output).WriteLineAsync(
+                    BackfillNote,
+                    CancellationToken.None
+                );
             }
 
             if (!waits)
@@ -197,7 +200,7 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
             if (TimeProvider.System.GetElapsedTime(reportedAt) >= ReportInterval)
             {
                 reportedAt = TimeProvider.System.GetTimestamp();
-                await cli.Errors.WriteLineAsync(problem ?? $"Waiting for {waiting}");
+                await cli.Errors.WriteLineAsync(problem ?? $"Waiting for {waiting}", CancellationToken.None);
             }
 
             try

@@ -106,7 +106,8 @@ internal sealed class ReplicationVerifyCommands(CommandBuilder cli)
                         isClean &=
                             line.Type != VerifyLine.Summary || (line.Error is null && line.Differences == line.Queued);
                         await (line.Type == VerifyLine.Progress ? cli.Errors : cli.Output).WriteLineAsync(
-                            parsed.GetValue(_json) ? text : Format(line)
+                            parsed.GetValue(_json) ? text : Format(line),
+                            CancellationToken.None
                         );
                     }
                 }

@@ -127,7 +127,7 @@ internal sealed class KeyProtectCommand(CommandBuilder cli)
         );
         await cli.PrintAsync(
             parsed.GetValue(_json)
-                ? JsonSerializer.Serialize(result, CommandJson.Output.GetTypeInfo(typeof(ProtectResult)))
+                ? JsonSerializer.Serialize(result, CommandJson.Output.GetTypeInfo<ProtectResult>())
                 : string.Join(Environment.NewLine, Describe(result))
         );
         return problems.Count == 0 ? ExitCodes.Success : ExitCodes.Failure;

@@ -79,7 +79,8 @@ internal sealed class KeyUsageCommand(CommandBuilder cli)
                 when (e is BackupTargetException or BackupCorruptException or IOException or InvalidDataException)
             {
                 await cli.Errors.WriteLineAsync(
-                    $"bleepstore: Failed to search the backups in {name}, which may need any key. {e.Message}"
+                    $"bleepstore: Failed to search the backups in {name}, which may need any key. {e.Message}",
+                    CancellationToken.None
                 );
                 return ExitCodes.Failure;
             }
@@ -88,7 +89,7 @@ internal sealed class KeyUsageCommand(CommandBuilder cli)
         var result = new UsageResult(store.RootKey, store.KmsKeys, targets, [.. backups]);
         await cli.PrintAsync(
             parsed.GetValue(_json)
-                ? JsonSerializer.Serialize(result, CommandJson.Output.GetTypeInfo(typeof(UsageResult)))
+                ? JsonSerializer.Serialize(result, CommandJson.Output.GetTypeInfo<UsageResult>())
                 : string.Join(Environment.NewLine, Describe(result))
         );
         return Array.Exists(store.KmsKeys, use => use.Unreadable > 0) ? ExitCodes.Failure : ExitCodes.Success;

@@ -195,8 +195,10 @@ internal sealed class ClusterDisks(
         report.Node == peer.Id && (report.StoreId is null || StoreId is null || StoreId == report.StoreId);
 
     /// <summary>Fetches the disk list of a peer that has just started. Gives up after a short time, and never throws.</summary>
-    public Task OnAnnouncementAsync(string node) =>
-        Task.WhenAny(WelcomeAsync(node), Task.Delay(AnnouncementTimeout, time));
+    public async Task OnAnnouncementAsync(string node) =>
+        await WelcomeAsync(node)
+            .WaitAsync(AnnouncementTimeout, time)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     /// <summary>Rebuilds the list of disks, and keeps the previous array if nothing has changed.</summary>
     public Snapshot Refresh()

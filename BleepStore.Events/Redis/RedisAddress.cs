@@ -30,7 +30,7 @@ internal static class RedisAddress
         var options = Parse(text);
         options.User = null;
         options.Password = null;
-        return options.ToString();
+        return options.ToString(includePassword: false);
     }
 
     /// <summary>Converts an address to client options.</summary>

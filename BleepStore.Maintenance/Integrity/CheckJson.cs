@@ -1,7 +1,6 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using System.Text.Json.Serialization.Metadata;
 
 namespace BleepStore.Maintenance.Integrity;
 
@@ -135,8 +134,7 @@ internal static class CheckJson
         };
     }
 
-    private static string Write<T>(T line) =>
-        JsonSerializer.Serialize(line, (JsonTypeInfo<T>)OneLine.GetTypeInfo(typeof(T)));
+    private static string Write<T>(T line) => JsonSerializer.Serialize(line, OneLine.GetTypeInfo<T>());
 
     private static string FormatState(CheckState state) =>
         state switch

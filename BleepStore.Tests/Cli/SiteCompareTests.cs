@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Admin.Accounts;

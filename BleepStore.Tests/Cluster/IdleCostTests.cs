@@ -136,7 +136,7 @@ public sealed class IdleCostTests : IAsyncDisposable
 
         few.ShouldAllBe(count => count > 0);
         many[0].ShouldBeLessThanOrEqualTo(few[0], "the leader's requests must not grow with the number of nodes");
-        many[1..].Max().ShouldBeLessThanOrEqualTo(few[1..].Max());
+        many.Skip(1).Max().ShouldBeLessThanOrEqualTo(few.Skip(1).Max());
     }
 
     private static async Task RunRoundsAsync(ClusterDisks node, int rounds)

@@ -64,7 +64,7 @@ public sealed class IamArchiveLimitTests
         var path = await archive.WriteAsync(directory.Path);
         await using var zip = await ZipFile.OpenAsync(path, ZipArchiveMode.Update, Token);
         await using var writer = new StreamWriter(await zip.CreateEntry("policies.json").OpenAsync(Token), encoding);
-        await writer.WriteAsync(policies);
+        await writer.WriteAsync(policies, CancellationToken.None);
         return path;
     }
 }

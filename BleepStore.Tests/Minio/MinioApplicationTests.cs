@@ -108,13 +108,11 @@ public sealed class MinioApplicationTests(MinioModeFixture fixture) : IClassFixt
             await server.SendAsync("PUT", $"/{bucket}?encryption", Encryption);
             (await server.SendAsync("GET", $"/{bucket}?encryption"))
                 .Elements("BucketKeyEnabled")
-                .Any()
-                .ShouldBe(isPresent);
-            (await server.SendAsync("GET", $"/{bucket}")).Elements("ChecksumType").Any().ShouldBe(isPresent);
+                .Count.ShouldBe(isPresent ? 1 : 0);
+            (await server.SendAsync("GET", $"/{bucket}")).Elements("ChecksumType").Count.ShouldBe(isPresent ? 1 : 0);
             (await server.SendAsync("PUT", $"/{bucket}/copy", headers: source))
                 .Elements("ChecksumType")
-                .Any()
-                .ShouldBe(isPresent);
+                .Count.ShouldBe(isPresent ? 1 : 0);
             var requested = await server.SendAsync(
                 "PUT",
                 $"/{bucket}/copy",

@@ -101,7 +101,7 @@ internal sealed class TestIamArchive
             await using var writer = new StreamWriter(
                 await zip.CreateEntry($"iam-assets/{name}.json").OpenAsync(TestContext.Current.CancellationToken)
             );
-            await writer.WriteAsync(content.ToJsonString());
+            await writer.WriteAsync(content.ToJsonString(), CancellationToken.None);
         }
 
         return path;

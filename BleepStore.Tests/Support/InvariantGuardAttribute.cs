@@ -24,7 +24,7 @@ internal sealed class InvariantGuardAttribute : BeforeAfterTestAttribute
         var exitCode = await run();
         foreach (var violation in Unexpected.Distinct().Take(10))
         {
-            await Console.Error.WriteLineAsync(violation);
+            await Console.Error.WriteLineAsync(violation, CancellationToken.None);
         }
 
         return exitCode == 0 && !Unexpected.IsEmpty ? 1 : exitCode;

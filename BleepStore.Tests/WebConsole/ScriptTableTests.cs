@@ -10,7 +10,7 @@ public sealed class ScriptTableTests
     [Fact]
     public async Task Every_table_passes()
     {
-        TestRequirement.Program("node", "the nodejs");
+        TestRequirement.Program("node", "a Node.js 26");
         var tables = Directory.GetFiles(RepositoryFiles.Absolute("BleepStore.Tests/WebConsole/tables"), "*.test.mjs");
         tables.ShouldNotBeEmpty();
 

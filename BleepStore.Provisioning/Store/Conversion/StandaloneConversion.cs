@@ -118,7 +118,8 @@ internal static class StandaloneConversion
             {
                 await Console.Error.WriteLineAsync(
                     $"bleepstore: warning: Tier {tier.Name} still belongs to the cluster. {LogText.EscapeControls(problem)} "
-                        + "Start the server, and run 'bleepstore storage claim --all'."
+                        + "Start the server, and run 'bleepstore storage claim --all'.",
+                    CancellationToken.None
                 );
             }
         }

@@ -43,7 +43,7 @@ internal static class OfflineSnapshot
             {
                 if (pairing.Protection?.Advice is { } advice)
                 {
-                    await errors.WriteLineAsync($"bleepstore: warning: {advice}");
+                    await errors.WriteLineAsync($"bleepstore: warning: {advice}", CancellationToken.None);
                 }
             }
             else if (pairing.Protection is { IsSaved: false } protection)
@@ -75,7 +75,8 @@ internal static class OfflineSnapshot
             )
         {
             await errors.WriteLineAsync(
-                $"bleepstore: warning: Failed to save a metadata snapshot. The server takes one at its next start. {e.Message.ReplaceLineEndings(" ")}"
+                $"bleepstore: warning: Failed to save a metadata snapshot. The server takes one at its next start. {e.Message.ReplaceLineEndings(" ")}",
+                CancellationToken.None
             );
         }
     }

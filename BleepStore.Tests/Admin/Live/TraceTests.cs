@@ -373,10 +373,13 @@ public sealed class TraceTests
     {
         public TaskCompletionSource Seen { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public override async Task WriteAsync(string? value)
+        public override async Task WriteAsync(
+            ReadOnlyMemory<char> buffer,
+            CancellationToken cancellationToken = default
+        )
         {
-            await base.WriteAsync(value);
-            if (value?.Contains("GetObject", StringComparison.Ordinal) == true)
+            await base.WriteAsync(buffer, cancellationToken);
+            if (buffer.Span.Contains("GetObject", StringComparison.Ordinal))
             {
                 Seen.TrySetResult();
             }

@@ -99,13 +99,14 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause,
             await HistoryClients.CreateBucketsAsync(clients[0], CancellationToken.None);
             await clocks.CreateBucketsAsync();
             var finding = await TormentAsync(network, clocks, clients, started);
-            await output.WriteLineAsync(finding ?? "nothing found");
+            await output.WriteLineAsync(finding ?? "nothing found", CancellationToken.None);
             return finding is null ? 0 : 1;
         }
         catch (Exception e)
         {
             await output.WriteLineAsync(
-                $"{e.GetType().Name}: {e.Message}\n{string.Join("\n---\n", _servers.Select(server => server.Log.Tail(30)))}"
+                $"{e.GetType().Name}: {e.Message}\n{string.Join("\n---\n", _servers.Select(server => server.Log.Tail(30)))}",
+                CancellationToken.None
             );
             return 1;
         }
@@ -115,7 +116,8 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause,
                 string.Create(
                     CultureInfo.InvariantCulture,
                     $"seed {seed}, {started.Elapsed.TotalSeconds:n0} s, faults: {string.Join(", ", _faults.Select(fault => $"{fault.Value} {fault.Key}"))}"
-                )
+                ),
+                CancellationToken.None
             );
             foreach (var server in _servers)
             {

@@ -26,7 +26,8 @@ internal static class OwnClientWorker
             await UseAsync(s3, client);
             var config = client.Config;
             await output.WriteLineAsync(
-                $"{config.RetryMode} {config.MaxErrorRetry} {config.RequestChecksumCalculation} {config.ResponseChecksumValidation}"
+                $"{config.RetryMode} {config.MaxErrorRetry} {config.RequestChecksumCalculation} {config.ResponseChecksumValidation}",
+                CancellationToken.None
             );
         }
 

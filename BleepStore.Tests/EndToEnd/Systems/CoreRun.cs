@@ -77,7 +77,7 @@ internal sealed class CoreRun : IDisposable
         var path = Path.Join(RunnerDirectory, Results);
         File.Exists(path).ShouldBeTrue(result.Describe());
         var report = new CoreResults(XDocument.Load(path), findLimit ?? (_ => null));
-        await Console.Out.WriteLineAsync(report.Summarize());
+        await Console.Out.WriteLineAsync(report.Summarize(), CancellationToken.None);
         report.ShouldHavePassed(isFiltered: filter.Length > 0);
         (result.ExitCode == 0 || report.HasLimits).ShouldBeTrue(result.Describe());
     }

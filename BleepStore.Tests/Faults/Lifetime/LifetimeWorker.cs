@@ -150,7 +150,10 @@ internal sealed class LifetimeWorker
 
                 ends.Enqueue(Environment.CpuUsage.TotalTime);
                 var cost = jobs == 1 ? $" in {(Environment.CpuUsage.TotalTime - before).TotalSeconds:F1} CPU s" : "";
-                await output.WriteLineAsync($"{plan.Name} ({plan.Layout}){cost}: {failure?.Cause ?? "passed"}");
+                await output.WriteLineAsync(
+                    $"{plan.Name} ({plan.Layout}){cost}: {failure?.Cause ?? "passed"}",
+                    CancellationToken.None
+                );
                 if (failure is not null)
                 {
                     failures.Enqueue(failure);
@@ -159,13 +162,16 @@ internal sealed class LifetimeWorker
             }
         );
         await ReportFailuresAsync(parsed, options, failures, output);
-        await output.WriteLineAsync(_coverage.Describe());
+        await output.WriteLineAsync(_coverage.Describe(), CancellationToken.None);
         foreach (var line in options.Costs.Describe().Where(_ => parsed.GetValue(_costs)))
         {
-            await output.WriteLineAsync(line);
+            await output.WriteLineAsync(line, CancellationToken.None);
         }
 
-        await output.WriteLineAsync($"{failures.Count} of {ends.Count} runs failed. {DescribeCost([.. ends], jobs)}");
+        await output.WriteLineAsync(
+            $"{failures.Count} of {ends.Count} runs failed. {DescribeCost([.. ends], jobs)}",
+            CancellationToken.None
+        );
         return failures.IsEmpty ? 0 : 1;
     }
 
@@ -213,10 +219,14 @@ internal sealed class LifetimeWorker
                 () => Stopwatch.GetElapsedTime(started) < limit && !options.Interruption.IsCancellationRequested
             );
             await output.WriteLineAsync(
-                $"\n{group.Count()} x {group.Key} ({string.Join(", ", group.Select(failure => failure.Plan.Name))})"
+                $"\n{group.Count()} x {group.Key} ({string.Join(", ", group.Select(failure => failure.Plan.Name))})",
+                CancellationToken.None
             );
-            await output.WriteLineAsync(smallest.Describe(logLines: 30));
-            await output.WriteLineAsync($"Replay {smallest.Plan.Steps.Count} steps with: {ReplayOf(smallest.Plan)}\n");
+            await output.WriteLineAsync(smallest.Describe(logLines: 30), CancellationToken.None);
+            await output.WriteLineAsync(
+                $"Replay {smallest.Plan.Steps.Count} steps with: {ReplayOf(smallest.Plan)}\n",
+                CancellationToken.None
+            );
         }
     }
 }

@@ -60,12 +60,13 @@ internal static class OperatorFaultRun
                 await progress.WriteLineAsync(
                     FormattableString.Invariant(
                         $"{started.Elapsed.TotalSeconds, 5:0} s  {current}; survived the loss of [{string.Join(", ", lost)}]"
-                    )
+                    ),
+                    CancellationToken.None
                 );
                 await actions.FixProblemsAsync();
             }
 
-            await output.WriteLineAsync("nothing found");
+            await output.WriteLineAsync("nothing found", CancellationToken.None);
             return 0;
         }
         catch (Exception e)
@@ -73,7 +74,8 @@ internal static class OperatorFaultRun
             await output.WriteLineAsync(
                 FormattableString.Invariant(
                     $"Step {steps + 1} ({current}) failed: {e}\n--- log of the original\n{node.Log}"
-                )
+                ),
+                CancellationToken.None
             );
             return 1;
         }
@@ -87,7 +89,8 @@ internal static class OperatorFaultRun
             await output.WriteLineAsync(
                 FormattableString.Invariant(
                     $"seed {seed}, {started.Elapsed.TotalSeconds:0} s, {steps} steps, {destroyed} drives destroyed, {restores} metadata restores; {totals}"
-                )
+                ),
+                CancellationToken.None
             );
         }
     }

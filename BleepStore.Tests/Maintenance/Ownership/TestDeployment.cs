@@ -218,5 +218,14 @@ internal sealed class TestDeployment(string home) : IAsyncDisposable
             base.Write(value);
             observe?.Invoke(value ?? "");
         }
+
+        public override async Task WriteAsync(
+            ReadOnlyMemory<char> buffer,
+            CancellationToken cancellationToken = default
+        )
+        {
+            await base.WriteAsync(buffer, cancellationToken);
+            observe?.Invoke(buffer.ToString());
+        }
     }
 }

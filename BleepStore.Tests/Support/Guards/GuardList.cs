@@ -31,21 +31,26 @@ internal static class GuardList
             {
                 var remark = guard.HasFired is null ? " [not measured]" : "";
                 await output.WriteLineAsync(
-                    $"{RepositoryFiles.Relative(path)}:{guard.Line}: if ({guard.Condition}){remark}"
+                    $"{RepositoryFiles.Relative(path)}:{guard.Line}: if ({guard.Condition}){remark}",
+                    CancellationToken.None
                 );
             }
         }
 
         if (guards.Count == 0)
         {
-            await output.WriteLineAsync("No coverage was recorded for the sources of this checkout.");
+            await output.WriteLineAsync(
+                "No coverage was recorded for the sources of this checkout.",
+                CancellationToken.None
+            );
             return 1;
         }
 
         var unfired = guards.Count(guard => guard.HasFired == false);
         var unknown = guards.Count(guard => guard.HasFired is null);
         await output.WriteLineAsync(
-            $"{unfired} of {guards.Count} guards never fired, and {unknown} could not be measured."
+            $"{unfired} of {guards.Count} guards never fired, and {unknown} could not be measured.",
+            CancellationToken.None
         );
         return 0;
     }

@@ -32,7 +32,7 @@ internal sealed class BarsCommand : Command
     )
     {
         var machine = Machine.Describe();
-        await output.WriteLineAsync(machine.ToString());
+        await output.WriteLineAsync(machine.ToString(), CancellationToken.None);
         await using var servers = await BenchmarkEnvironment.StartAsync(
             arguments.Program,
             arguments.Directory,
@@ -47,7 +47,7 @@ internal sealed class BarsCommand : Command
             new ProgressLine(output),
             outcomes => TargetTable.Write(output, arguments.Scale.Requests is null ? outcomes : [])
         );
-        await output.WriteLineAsync();
+        await output.WriteLineAsync(CancellationToken.None);
         ResultTable.Write(output, report.Medians);
         if (arguments.Reports.Json is { } json)
         {

@@ -63,7 +63,10 @@ internal sealed class CompressionCommand : Command
             );
         }
 
-        await output.WriteLineAsync($"{Machine.Describe()}\nBleepStore: {ServerBuild.Describe(program)}");
+        await output.WriteLineAsync(
+            $"{Machine.Describe()}\nBleepStore: {ServerBuild.Describe(program)}",
+            CancellationToken.None
+        );
         await using var peers = new PeerDeployment(nodes: 1) { Compresses = true };
         var minio = await AddAsync(
             await peers.StartMinioAsync("minio", hasPool: false, hasTls: false, cancellationToken)
@@ -77,7 +80,7 @@ internal sealed class CompressionCommand : Command
         await own.ConvertAsync(cancellationToken);
 
         var scenarios = new CompressionScenarios(own, parsed.GetValue(_rounds), output);
-        await output.WriteLineAsync("\n| Measurement | Result | Target |\n|---|---|---|");
+        await output.WriteLineAsync("\n| Measurement | Result | Target |\n|---|---|---|", CancellationToken.None);
 
         // This counts the reads of metadata too, so it runs while the bucket is small.
         await RunIfChosenAsync("settled", () => scenarios.MeasureSettledAsync(size, cancellationToken));
@@ -98,7 +101,7 @@ internal sealed class CompressionCommand : Command
 
         async Task<CompressingStore> AddAsync(ComparedStore peer)
         {
-            await output.WriteLineAsync($"{peer.Name}: {peer.Version}");
+            await output.WriteLineAsync($"{peer.Name}: {peer.Version}", CancellationToken.None);
             return new CompressingStore(peer.Nodes[0], peer.ObjectDirectory);
         }
 

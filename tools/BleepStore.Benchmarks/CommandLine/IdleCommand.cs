@@ -42,14 +42,18 @@ internal sealed class IdleCommand : Command
             var after = stores.Select(ReadCpu).ToArray();
 
             var output = parsed.InvocationConfiguration.Output;
-            await output.WriteLineAsync("\n| Percent of a core per node | Server | With etcd |\n|---|---|---|");
+            await output.WriteLineAsync(
+                "\n| Percent of a core per node | Server | With etcd |\n|---|---|---|",
+                CancellationToken.None
+            );
             foreach (var (store, start, end) in stores.Zip(before, after))
             {
                 var onePercent = duration * store.Nodes.Count / 100;
                 var server = (end.Servers - start.Servers) / onePercent;
                 var all = (end.All - start.All) / onePercent;
                 await output.WriteLineAsync(
-                    FormattableString.Invariant($"| {store.Name} {store.Version} | {server:0.00} | {all:0.00} |")
+                    FormattableString.Invariant($"| {store.Name} {store.Version} | {server:0.00} | {all:0.00} |"),
+                    CancellationToken.None
                 );
             }
 

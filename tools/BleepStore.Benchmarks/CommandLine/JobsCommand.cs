@@ -91,7 +91,10 @@ internal sealed class JobsCommand : Command
         async Task<bool> CompareAsync(IReadOnlyList<ComparedStore> stores, StoreShape shape)
         {
             var output = parsed.InvocationConfiguration.Output;
-            await output.WriteLineAsync(string.Join(", ", stores.Select(store => $"{store.Name} {store.Version}")));
+            await output.WriteLineAsync(
+                string.Join(", ", stores.Select(store => $"{store.Name} {store.Version}")),
+                CancellationToken.None
+            );
             var comparison = new JobComparison(stores, shape, setup, files, output);
             return await comparison.RunAsync(plan, cancellationToken);
         }

@@ -110,7 +110,7 @@ internal sealed class KeysCommand : Command
         }
 
         var output = parsed.InvocationConfiguration.Output;
-        await output.WriteLineAsync(Machine.Describe().ToString());
+        await output.WriteLineAsync(Machine.Describe().ToString(), CancellationToken.None);
         var table = new KeysTable(output);
         var executable = parsed.GetValue(_server)?.FullName ?? Path.Combine(AppContext.BaseDirectory, "bleepstore");
         await using var server = new KeysServer(executable, isPool: false);

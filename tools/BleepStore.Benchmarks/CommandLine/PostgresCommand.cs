@@ -40,7 +40,8 @@ internal sealed class PostgresCommand : Command
                         CultureInfo.InvariantCulture,
                         $"{latency.Count / duration.TotalSeconds:n0} writes/s, p50 {latency.Percentile(0.5).TotalMicroseconds:n0} µs, "
                             + $"p99 {latency.Percentile(0.99).TotalMicroseconds:n0} µs"
-                    )
+                    ),
+                    CancellationToken.None
                 );
                 return 0;
             }

@@ -93,7 +93,7 @@ internal sealed class RebuildCommand : Command
         }
 
         var output = parsed.InvocationConfiguration.Output;
-        await output.WriteLineAsync(Machine.Describe().ToString());
+        await output.WriteLineAsync(Machine.Describe().ToString(), CancellationToken.None);
         await using var deployment = new Deployment(
             parsed.GetValue(_server)?.FullName ?? Path.Combine(AppContext.BaseDirectory, "bleepstore")
         );
@@ -108,7 +108,7 @@ internal sealed class RebuildCommand : Command
         await run.RebuildAsync(cancellationToken);
         var small = await run.RebuildAsync(cancellationToken);
         await run.GrowAsync(parsed.GetValue(_large), cancellationToken);
-        await output.WriteLineAsync(Format(small, await run.RebuildAsync(cancellationToken)));
+        await output.WriteLineAsync(Format(small, await run.RebuildAsync(cancellationToken)), CancellationToken.None);
         return 0;
     }
 }

@@ -80,7 +80,10 @@ internal sealed class ReplicationCommand : Command
         var only = parsed.GetValue(_only);
         var program = parsed.GetValue(_server)?.FullName ?? Path.Combine(AppContext.BaseDirectory, "bleepstore");
         var scenarios = new ReplicationScenarios(output);
-        await output.WriteLineAsync($"{Machine.Describe()}\nBleepStore: {ServerBuild.Describe(program)}");
+        await output.WriteLineAsync(
+            $"{Machine.Describe()}\nBleepStore: {ServerBuild.Describe(program)}",
+            CancellationToken.None
+        );
         if (only is not "memory")
         {
             await using var deployment = new Deployment(program);
@@ -100,7 +103,7 @@ internal sealed class ReplicationCommand : Command
                     parsed.GetValue(_mc)?.FullName ?? "mc",
                     cancellationToken
                 );
-                await output.WriteLineAsync($"MinIO: {version}");
+                await output.WriteLineAsync($"MinIO: {version}", CancellationToken.None);
                 await scenarios.CompareAsync(
                     own,
                     minio,

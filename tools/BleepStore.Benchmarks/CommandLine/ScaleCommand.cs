@@ -123,7 +123,7 @@ internal sealed class ScaleCommand : Command
         );
         long[] sizes = parsed.GetValue(_size) is > 0 and var size ? [size] : [1 << 10, 64 << 10];
         var output = parsed.InvocationConfiguration.Output;
-        await output.WriteLineAsync(Machine.Describe().ToString());
+        await output.WriteLineAsync(Machine.Describe().ToString(), CancellationToken.None);
         var hasFailed = false;
         foreach (
             var (name, runAsync) in Scenarios.Where(scenario =>
@@ -137,7 +137,7 @@ internal sealed class ScaleCommand : Command
                 var load = FormattableString.Invariant(
                     $", {sizeBytes / 1024.0:0.###} KiB objects, {settings.Load.Connections} connections per server"
                 );
-                await output.WriteLineAsync($"\n{name}{(isSized ? load : "")}");
+                await output.WriteLineAsync($"\n{name}{(isSized ? load : "")}", CancellationToken.None);
                 var run = new ScaleRun(settings, sizeBytes, output, cancellationToken);
                 try
                 {

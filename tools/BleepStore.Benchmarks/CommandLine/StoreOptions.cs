@@ -96,7 +96,10 @@ internal sealed class StoreOptions
             throw new LoadException("--links and --other-code apply only to a cluster.");
         }
 
-        await parsed.InvocationConfiguration.Output.WriteLineAsync(Machine.Describe().ToString());
+        await parsed.InvocationConfiguration.Output.WriteLineAsync(
+            Machine.Describe().ToString(),
+            CancellationToken.None
+        );
         var program = parsed.GetValue(_server)?.FullName ?? Path.Combine(AppContext.BaseDirectory, "bleepstore");
         using var network = new LimitedNetwork(setup.Links);
         await using var peers = new PeerDeployment(nodes) { HasEncryptionKey = setup.IsEncrypted };

@@ -68,7 +68,8 @@ internal sealed class TestServerCommand : Command
                 | First | {first.Cpu:0} ms | {first.Elapsed:0} ms | |
                 | Each of the next {stores} | {further.Cpu:0.0} ms | {further.Elapsed:0.0} ms | ≤ {MaxCpuMilliseconds} ms{verdict} |
                 """
-            )
+            ),
+            CancellationToken.None
         );
     }
 }

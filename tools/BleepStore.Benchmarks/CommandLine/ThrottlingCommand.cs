@@ -73,7 +73,10 @@ internal sealed class ThrottlingCommand : Command
         var output = parsed.InvocationConfiguration.Output;
         var program = parsed.GetValue(_server)?.FullName ?? Path.Combine(AppContext.BaseDirectory, "bleepstore");
         var limit = parsed.GetValue(_unlimited) ? double.PositiveInfinity : parsed.GetValue(_rate);
-        await output.WriteLineAsync($"{Machine.Describe()}\nBleepStore: {ServerBuild.Describe(program)}");
+        await output.WriteLineAsync(
+            $"{Machine.Describe()}\nBleepStore: {ServerBuild.Describe(program)}",
+            CancellationToken.None
+        );
         foreach (var kind in parsed.GetValue(_only) is [_, ..] only ? only : ThrottledTransfers.Kinds)
         {
             await using var deployment = new Deployment(program);
@@ -88,7 +91,10 @@ internal sealed class ThrottlingCommand : Command
                 parsed.GetValue(_objects),
                 parsed.GetValue(_backupSize)
             );
-            await output.WriteLineAsync(Describe(kind, await transfers.MeasureAsync(kind, cancellationToken), limit));
+            await output.WriteLineAsync(
+                Describe(kind, await transfers.MeasureAsync(kind, cancellationToken), limit),
+                CancellationToken.None
+            );
         }
 
         return 0;

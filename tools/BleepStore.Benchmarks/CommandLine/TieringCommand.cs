@@ -80,7 +80,10 @@ internal sealed class TieringCommand : Command
         var readsBack = !parsed.GetValue(_noReadBack);
         var program = parsed.GetValue(_server)?.FullName ?? Path.Combine(AppContext.BaseDirectory, "bleepstore");
         var scenarios = new TieringScenarios(output);
-        await output.WriteLineAsync($"{Machine.Describe()}\nBleepStore: {ServerBuild.Describe(program)}");
+        await output.WriteLineAsync(
+            $"{Machine.Describe()}\nBleepStore: {ServerBuild.Describe(program)}",
+            CancellationToken.None
+        );
         if (only is not "memory")
         {
             // Both servers move their objects to the same tier, which is another MinIO.
@@ -91,7 +94,7 @@ internal sealed class TieringCommand : Command
             {
                 TrustedCertificateFile = peers.Certificate?.CertificateFile,
             };
-            await output.WriteLineAsync($"MinIO: {tier.Version}");
+            await output.WriteLineAsync($"MinIO: {tier.Version}", CancellationToken.None);
             await scenarios.CompareAsync(
                 await TieringServer.StartBleepStoreAsync(
                     deployment,

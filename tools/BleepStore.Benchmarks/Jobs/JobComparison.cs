@@ -201,7 +201,7 @@ internal sealed class JobComparison(
         {
             // The client prints one line for each failed file.
             _progress.Clear();
-            await output.WriteLineAsync($"{store.Name}: {e.Message.Split('\n')[0]}");
+            await output.WriteLineAsync($"{store.Name}: {e.Message.Split('\n')[0]}", CancellationToken.None);
             return Timing.Failed;
         }
     }

@@ -54,7 +54,10 @@ internal static class JitWarmup
         {
             if (Stopwatch.GetElapsedTime(started) >= IdleLimit)
             {
-                await output.WriteLineAsync("The JIT compiler is still busy, and may slow the next measurement.");
+                await output.WriteLineAsync(
+                    "The JIT compiler is still busy, and may slow the next measurement.",
+                    CancellationToken.None
+                );
                 return;
             }
         }

@@ -59,7 +59,7 @@ internal sealed class PeerComparison(
         }
 
         tables.WriteEnd();
-        await output.WriteAsync(string.Concat(errors.Select(error => error + "\n")));
+        await output.WriteAsync(string.Concat(errors.Select(error => error + "\n")), CancellationToken.None);
         return errors.Count == 0;
     }
 

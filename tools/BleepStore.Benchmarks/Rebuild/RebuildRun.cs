@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Globalization;
-using System.Net.Http.Json;
 using BleepStore.Admin.Disks;
 using BleepStore.Admin.Routes;
 using BleepStore.Benchmarks.Load;
@@ -82,7 +81,8 @@ internal sealed class RebuildRun(ScaleServer server, long sizeBytes, TextWriter 
         await output.WriteLineAsync(
             FormattableString.Invariant(
                 $"Grew the store to {objects:n0} objects in {Stopwatch.GetElapsedTime(started).TotalSeconds:0} s."
-            )
+            ),
+            CancellationToken.None
         );
     }
 

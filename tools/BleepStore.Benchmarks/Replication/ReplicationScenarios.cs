@@ -20,7 +20,8 @@ internal sealed class ReplicationScenarios(TextWriter output)
         if (!await JitWarmup.RunAsync(_ => pair.ReplicateAsync(objects, Small, cancellationToken), limit))
         {
             await output.WriteLineAsync(
-                "JIT compilation has not finished, so the figures may be too low. Raise --jit-seconds."
+                "JIT compilation has not finished, so the figures may be too low. Raise --jit-seconds.",
+                CancellationToken.None
             );
         }
     }
@@ -37,7 +38,8 @@ internal sealed class ReplicationScenarios(TextWriter output)
     {
         await minio.ReplicateAsync(Math.Max(1, objects / 50), Small, cancellationToken);
         await output.WriteLineAsync(
-            "\n| Upload and replicate | BleepStore | MinIO | Ratio | Target |\n|---|---|---|---|---|"
+            "\n| Upload and replicate | BleepStore | MinIO | Ratio | Target |\n|---|---|---|---|---|",
+            CancellationToken.None
         );
         foreach (var (count, payload) in new[] { (objects, Small), (LargeObjects, new Payload(largeBytes)) })
         {
@@ -65,7 +67,8 @@ internal sealed class ReplicationScenarios(TextWriter output)
                     | of which the uploads took | {uploaded.Own:0.0} s | {uploaded.Minio:0.0} s | | |
                     | CPU time of both servers | {cpu.Own:0.0} s | {cpu.Minio:0.0} s | {cpu.Minio / cpu.Own:0.00}× | |
                     """
-                )
+                ),
+                CancellationToken.None
             );
 
             (double Own, double Minio) Mean(Func<BatchResult, TimeSpan> read) =>
@@ -86,7 +89,8 @@ internal sealed class ReplicationScenarios(TextWriter output)
         SitePair.EnableVersioning(plain);
         using var run = new LagRun(pair.Source, Small, duration);
         await output.WriteLineAsync(
-            "\n| Lag at half the PUT rate of | Maximum PUT/s | PUT/s | Median lag | Maximum lag | Target |\n|---|---|---|---|---|---|"
+            "\n| Lag at half the PUT rate of | Maximum PUT/s | PUT/s | Median lag | Maximum lag | Target |\n|---|---|---|---|---|---|",
+            CancellationToken.None
         );
         foreach (
             var (title, reference) in new[]
@@ -102,7 +106,8 @@ internal sealed class ReplicationScenarios(TextWriter output)
             var isMet = lag.Max.TotalSeconds <= MaxLagSeconds && lag.Rate >= 0.95 * lag.MaxRate / 2;
             await output.WriteLineAsync(
                 Text($"| {title} | {lag.MaxRate:n0} | {lag.Rate:n0} | {lag.Median.TotalSeconds:0.00} s ")
-                    + Text($"| {lag.Max.TotalSeconds:0.00} s | ≤ {MaxLagSeconds} s{Verdict(isMet)} |")
+                    + Text($"| {lag.Max.TotalSeconds:0.00} s | ≤ {MaxLagSeconds} s{Verdict(isMet)} |"),
+                CancellationToken.None
             );
         }
     }
@@ -127,7 +132,8 @@ internal sealed class ReplicationScenarios(TextWriter output)
                     >> 20} MiB ({ratio:0.00}×) | ≤ {MaxMemoryRatio}×{verdict} |
                 | Versions sent per second afterward | {small.Rate:n0} | {large.Rate:n0} | |
                 """
-            )
+            ),
+            CancellationToken.None
         );
 
         async Task<(long Peak, double Rate)> RunAsync(int objects)

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Net.Http.Json;
 using System.Xml.Linq;
 using BleepStore.Benchmarks.Load;
 using BleepStore.Benchmarks.Peers;

@@ -26,7 +26,8 @@ internal sealed class TieringScenarios(TextWriter output)
         await MeasureAsync(own, Math.Max(1, objects / 10), Medium, cancellationToken);
         await MeasureAsync(minio, Math.Max(1, objects / 100), Medium, cancellationToken);
         await output.WriteLineAsync(
-            "\n| Upload and move | BleepStore | MinIO | Ratio | Target |\n|---|---|---|---|---|"
+            "\n| Upload and move | BleepStore | MinIO | Ratio | Target |\n|---|---|---|---|---|",
+            CancellationToken.None
         );
         foreach (var (count, payload) in new[] { (objects, Medium), (LargeObjects, new Payload(largeBytes)) })
         {
@@ -53,7 +54,8 @@ internal sealed class TieringScenarios(TextWriter output)
                     | of which the uploads took | {ours.Uploaded:0.0} s | {theirs.Uploaded:0.0} s | | |
                     | CPU time of the server, without the tier | {ours.Cpu:0.0} s | {theirs.Cpu:0.0} s | | |
                     """
-                )
+                ),
+                CancellationToken.None
             );
         }
     }
@@ -78,7 +80,8 @@ internal sealed class TieringScenarios(TextWriter output)
                     >> 20} MiB ({ratio:0.00}×) | ≤ {MaxMemoryRatio}×{verdict} |
                 | Versions moved per second | {small.Rate:n0} | {large.Rate:n0} | |
                 """
-            )
+            ),
+            CancellationToken.None
         );
 
         async Task<(long Peak, double Rate)> RunAsync(int objects)

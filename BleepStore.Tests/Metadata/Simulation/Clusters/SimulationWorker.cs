@@ -23,7 +23,8 @@ internal static class SimulationWorker
         if (batches.Count == 0 || batches.Contains(null))
         {
             await output.WriteLineAsync(
-                $"Usage: {Word} [{Verbose}] [RULE:]FIRST[-LAST]... The rules are {string.Join(", ", Enum.GetNames<PoolRule>()[1..])}."
+                $"Usage: {Word} [{Verbose}] [RULE:]FIRST[-LAST]... The rules are {string.Join(", ", Enum.GetNames<PoolRule>()[1..])}.",
+                CancellationToken.None
             );
             return 2;
         }
@@ -54,7 +55,8 @@ internal static class SimulationWorker
                     string.Create(
                         CultureInfo.InvariantCulture,
                         $"{(rule == PoolRule.None ? "seed" : $"without {rule}, seed")} {seed} trace {run.Trace} at {run.Dice.Now.TotalSeconds:F3} s: {(violation is null ? "passed" : $"broke {violation.Guarantee}: {violation.Message}")}"
-                    )
+                    ),
+                    CancellationToken.None
                 );
                 run.Count(violation is null ? "Passed" : "Failed");
                 foreach (var (outcome, count) in run.Counts)
@@ -73,7 +75,8 @@ internal static class SimulationWorker
             string.Create(
                 CultureInfo.InvariantCulture,
                 $"{Environment.CpuUsage.TotalTime.TotalSeconds:F1} CPU s: {string.Join(' ', totals)}"
-            )
+            ),
+            CancellationToken.None
         );
         return totals["Failed"] == 0 ? 0 : 1;
     }

@@ -29,7 +29,7 @@ internal static class PolicyOracle
     private static async Task<string[]> RunAsync(string mode, string? input)
     {
         RequirePackages();
-        TestRequirement.Program("node", "the nodejs");
+        TestRequirement.Program("node", "a Node.js 26");
         var command = new ToolCommand("node", "oracle.mjs", mode) { WorkingDirectory = Folder, StandardInput = input };
         var result = await ToolProcess.RunAsync(command, TestContext.Current.CancellationToken);
         result.ExitCode.ShouldBe(0, result.Describe());
