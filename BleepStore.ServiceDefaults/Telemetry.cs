@@ -39,9 +39,6 @@ internal static class Telemetry
 
     public static void Add(IHostApplicationBuilder builder)
     {
-        // Turn off ASP.NET Core's HTTP span tags, because SpanTags adds them. The switch is read once, when the server is built.
-        AppContext.SetSwitch("Microsoft.AspNetCore.Hosting.SuppressActivityOpenTelemetryData", true);
-
         var configuration = builder.Configuration;
         var telemetry = builder
             .Services.AddOpenTelemetry()

@@ -132,28 +132,37 @@ internal sealed class RestoreMetadataCommand(CommandBuilder cli)
         );
         if (isNewHome)
         {
-            await using var metadata = await MetadataStoreFactory.OpenAsync(
-                options.Metadata,
-                environment,
-                isReadOnly: true,
-                cancellationToken
-            );
-
-            // A rebuilt store keeps its tiers and its events.
-            await cli.Errors.WriteLineAsync(
-                await HoldNotice.ForRestoreAsync(
-                    CopyCause.Rebuilt,
-                    metadata,
-                    tiers: [],
-                    eventTargets: [],
-                    holdsExpiration: false,
-                    cancellationToken
-                ),
-                CancellationToken.None
-            );
+            await PrintHoldsAsync(options, environment, cancellationToken);
         }
 
         return exitCode;
+    }
+
+    private async Task PrintHoldsAsync(
+        BleepStoreOptions options,
+        HostEnvironmentValues environment,
+        CancellationToken cancellationToken
+    )
+    {
+        await using var metadata = await MetadataStoreFactory.OpenAsync(
+            options.Metadata,
+            environment,
+            isReadOnly: true,
+            cancellationToken
+        );
+
+        // A rebuilt store keeps its tiers and its events.
+        await cli.Errors.WriteLineAsync(
+            await HoldNotice.ForRestoreAsync(
+                CopyCause.Rebuilt,
+                metadata,
+                tiers: [],
+                eventTargets: [],
+                holdsExpiration: false,
+                cancellationToken
+            ),
+            CancellationToken.None
+        );
     }
 
     private static string Describe(RecoveredMetadata restored)

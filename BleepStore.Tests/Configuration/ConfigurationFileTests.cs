@@ -101,7 +101,7 @@ public sealed class ConfigurationFileTests
     )]
     [InlineData(
         "server:\n : port: 1\n  host: a",
-        "P:1: invalid YAML: found a stray colon, question mark or bracket; put a value in quotes if it contains any of these characters."
+        "P:2: invalid YAML: quote values that contain a colon and a space, and indent all keys of a section equally."
     )]
     [InlineData(
         "auth:\n  secret_key: #secret12",

@@ -12,6 +12,7 @@ internal static class RequiredPermissions
 
     private static readonly string[] S3Parameters =
     [
+        "x-id",
         "prefix",
         "versionId",
         "partNumber",

@@ -74,6 +74,7 @@ public sealed class KestrelBodyTests : IAsyncLifetime
     {
         using var client = Connect();
         await SendAsync(client, "PUT / HTTP/1.1\r\nHost: h\r\nContent-Length: 10\r\n\r\n12345");
+        await _started.Task.WaitAsync(TestTimeout.Limit, Cancellation);
         client.Shutdown(SocketShutdown.Send);
         (await OutcomeAsync()).ShouldBeOneOf("IncompleteBody", "cancelled");
     }
