@@ -30,6 +30,7 @@ internal sealed class ClusterNode : IAsyncDisposable
     private readonly ICoordinator _coordinator;
     private readonly CancellationTokenSource _shutdown = new();
     private readonly Task _membershipLoop;
+    private readonly RestState _rest;
     private volatile ClusterDisks? _disks;
     private bool _hasReadMembers;
 
@@ -50,11 +51,14 @@ internal sealed class ClusterNode : IAsyncDisposable
         _logger = loggers.CreateLogger<ClusterNode>();
         Health = new HealthExchange(settings.Self, server, certificates, time);
         Database?.ListOfflinePeers = () => _disks?.OfflinePeers ?? [];
+        var jobs = settings.Jobs ?? new JobRunner(time);
+        _rest = jobs.Rest;
         var polling = Job.Every("cluster_membership", MembershipPollInterval, PollMembershipAsync) with
         {
             InitialDelay = MembershipPollInterval,
+            MayRest = true,
         };
-        _membershipLoop = (settings.Jobs ?? new JobRunner(time)).RunAsync(polling, _shutdown.Token);
+        _membershipLoop = jobs.RunAsync(polling, _shutdown.Token);
     }
 
     public string Id => _settings.Self.Id;
@@ -304,6 +308,12 @@ internal sealed class ClusterNode : IAsyncDisposable
 
     private async Task PollMembershipAsync(CancellationToken cancellationToken)
     {
+        // Only the links to the peers' disks notice a failed peer during a rest, and a cluster with cloud storage has none.
+        if (_disks is null)
+        {
+            _rest.Wake();
+        }
+
         // A starting node may wait for its cluster for a long time, and logs the reason itself.
         if (await RefreshMembershipAsync(cancellationToken))
         {
@@ -327,6 +337,12 @@ internal sealed class ClusterNode : IAsyncDisposable
             )
         )
         {
+            // A joining node waits for greetings and for its promotion.
+            if (members.Any(member => !member.HasStarted || member.IsLearner))
+            {
+                _rest.Wake();
+            }
+
             _disks?.SetPeers(members.Select(member => member.Peer).Where(peer => peer.EtcdPeer != self));
             await _coordinator.FollowAsync(members, cancellationToken);
             return true;

@@ -2,6 +2,7 @@ using BleepStore.Admin.Live;
 using BleepStore.Admin.Local;
 using BleepStore.Admin.Observability;
 using BleepStore.Admin.Routes;
+using BleepStore.Common;
 using BleepStore.Minio;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Pipeline.Sending;
@@ -26,6 +27,7 @@ internal sealed class RequestDispatcher(
     ReadConsistencySelector reads,
     WrongPortHandler wrongPort,
     LocalAccess local,
+    JobRunner jobs,
     MinioEndpoints? minio = null,
     SharedTraceEndpoint? trace = null
 )
@@ -134,6 +136,8 @@ internal sealed class RequestDispatcher(
             ConnectionHeader.CloseAfterResponse(context);
         }
 
+        // Health probes and metrics scrapes have returned above, so they do not end a rest.
+        jobs.Rest.Wake();
         reads.Apply(context);
         try
         {
@@ -141,6 +145,7 @@ internal sealed class RequestDispatcher(
         }
         finally
         {
+            jobs.Rest.Wake();
             drain.Leave();
         }
     }

@@ -26,7 +26,7 @@ namespace BleepStore.Cli.Migration;
 /// <summary>The <c>meta import</c> command, which loads a metadata export into the configured engine.</summary>
 internal sealed class MetaImportCommand(CommandBuilder cli)
 {
-    // Long enough for a running server to write three heartbeats to the database.
+    // Long enough for a running server to write three heartbeats to the database. A resting node states a longer lease.
     private const int HeartbeatWaitSeconds = 10;
 
     private readonly Argument<string> _file = new("FILE") { Description = "The export to read" };
@@ -293,10 +293,10 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         CancellationToken cancellationToken
     )
     {
-        var before = (await metadata.ListServersAsync(cancellationToken))
-            .Servers.Select(server => (server.Boot, server.Beat))
-            .ToHashSet();
-        for (var second = 0; before.Count > 0 && second < HeartbeatWaitSeconds; second++)
+        var registered = (await metadata.ListServersAsync(cancellationToken)).Servers;
+        var before = registered.Select(server => (server.Boot, server.Beat)).ToHashSet();
+        var seconds = registered.Select(server => server.Lease.TotalSeconds).Append(HeartbeatWaitSeconds).Max();
+        for (var second = 0; before.Count > 0 && second < seconds; second++)
         {
             await Task.Delay(TimeSpan.FromSeconds(1), time, cancellationToken);
             var servers = (await metadata.ListServersAsync(cancellationToken)).Servers;

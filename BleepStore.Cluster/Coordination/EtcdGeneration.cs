@@ -5,7 +5,7 @@ namespace BleepStore.Cluster.Coordination;
 
 /// <summary>Identifies an etcd data directory, and records how recent its contents are.</summary>
 /// <param name="DirectoryId">A random ID that changes whenever the directory is recreated.</param>
-/// <param name="Counter">Increases every few seconds while this node's etcd member sees a Raft leader.</param>
+/// <param name="Counter">Increases every few seconds while this node's etcd member sees a Raft leader, and at each tick of a rest.</param>
 internal sealed record Generation(ulong DirectoryId, ulong Counter, ulong MemberId, ulong ClusterId)
 {
     public static Generation? Parse(string text) =>

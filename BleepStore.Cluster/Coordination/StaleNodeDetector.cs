@@ -8,7 +8,7 @@ namespace BleepStore.Cluster.Coordination;
 
 /// <summary>
 /// Detects nodes that have lost data.
-/// Every second, each node sends a greeting to every other member. A greeting is a message with the sender's store ID, cluster size and
+/// Each node greets every other member once a second, or at each tick of a rest. A greeting has the sender's store ID, cluster size and
 /// <see cref="Generation"/> (a counter on its disk that keeps increasing). The receiver responds with the highest generation that it has
 /// seen from the sender. If that generation is higher than the sender's current one, the sender's disk was rolled back. Greetings also tell
 /// a wiped node that it belongs to a cluster.
@@ -75,7 +75,7 @@ internal sealed class StaleNodeDetector(
 
     public void Start() =>
         _running = (settings.Jobs ?? new JobRunner(time)).RunAsync(
-            Job.Every("peer_greetings", Interval, GreetAllAsync),
+            Job.Every("peer_greetings", Interval, GreetAllAsync) with { MayRest = true },
             _shutdown.Token
         );
 

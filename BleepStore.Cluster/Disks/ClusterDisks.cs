@@ -41,6 +41,8 @@ internal sealed class ClusterDisks(
     /// <inheritdoc cref="ClusterSettings.Jobs"/>
     public JobRunner? Jobs { get; init; }
 
+    public RestState Rest => field ??= Jobs?.Rest ?? new RestState(time);
+
     /// <summary>Rereads the member list and passes it to <see cref="SetPeers"/>. Called when an unknown node announces itself.</summary>
     public Func<Task> RefreshPeers { get; init; } = static () => Task.CompletedTask;
 
@@ -162,6 +164,7 @@ internal sealed class ClusterDisks(
             RunsRepairs = RunRepair is not null,
             RunsSearches = RunSearch is not null,
             DeletesMany = true,
+            IsCalm = Rest.IsCalm,
             Writes = _reportWrites(),
         };
 
@@ -253,6 +256,8 @@ internal sealed class ClusterDisks(
             _isDisposed = true;
         }
 
+        // The server would wait for the requests that it holds for resting peers.
+        Rest.Wake();
         await server.DisposeAsync();
         await Task.WhenAll(_links.Select(static link => link.DisposeAsync().AsTask()).Concat(_closing));
         await local.DisposeAsync();

@@ -36,6 +36,8 @@ internal sealed class PeerCall(PeerLink link, PeerConnection connection) : IDisp
         using var registration = CancelWith(cancellationToken);
         try
         {
+            // Only the polls of a node that is awake end a stalled call quickly.
+            link.Rest.Wake();
             (_counted = link.Schedule).OnCallStarted();
             _limit.CancelAfter(timeout);
             _response = await connection.Http.SendAsync(request, _limit.Token);

@@ -34,6 +34,9 @@ internal sealed class CommitBuffer
         _time = time;
     }
 
+    /// <summary>Woken by each commit that is more than a heartbeat, whichever process has written it.</summary>
+    public RestState? Rest { get; init; }
+
     /// <summary>The position of the last commit received.</summary>
     public long Position => Latest.Position;
 
@@ -133,6 +136,11 @@ internal sealed class CommitBuffer
         if (record.IsPlaceholder)
         {
             throw new LogCompactedException();
+        }
+
+        if (RowKeys.ExceedHeartbeat(record.Changes))
+        {
+            Rest?.Wake();
         }
 
         var isAccepted = record.IsSatisfiedBy(

@@ -31,6 +31,7 @@ internal sealed class LogCompactor : IAsyncDisposable
             Job.Every("log_compaction", Interval, CompactAsync) with
             {
                 InitialDelay = Interval,
+                MayRest = true,
             },
             _shutdown.Token
         );

@@ -31,6 +31,7 @@ internal sealed class MetadataReplica : IAsyncDisposable
     private readonly CancellationTokenSource _shutdown = new();
     private readonly Task _running;
     private readonly JobState _job;
+    private readonly RestState _rest;
 
     // Keeps the replica file from being closed during a sync. This is a separate lock because a sync can be slow.
     private readonly Lock _files = new();
@@ -53,6 +54,7 @@ internal sealed class MetadataReplica : IAsyncDisposable
     {
         var time = jobs.Time;
         _job = jobs.Track("log_follower");
+        _rest = jobs.Rest;
         _log = log;
         _directory = new ReplicaDirectory(directory);
         _lock = directoryLock;
@@ -173,10 +175,8 @@ internal sealed class MetadataReplica : IAsyncDisposable
             try
             {
                 await EnsureFileAsync(_shutdown.Token);
-                await FollowAsync(
-                    new CommitBuffer(_file!.Applied, await Roster.ReadAsync(_file, _shutdown.Token), _time),
-                    stream
-                );
+                var roster = await Roster.ReadAsync(_file!, _shutdown.Token);
+                await FollowAsync(new CommitBuffer(_file!.Applied, roster, _time) { Rest = _rest }, stream);
             }
             catch (OperationCanceledException)
             {

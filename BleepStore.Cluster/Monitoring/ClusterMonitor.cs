@@ -29,6 +29,7 @@ internal sealed partial class ClusterMonitor(ClusterNode node, JobRunner jobs, I
             job with
             {
                 InitialDelay = InitialDelay,
+                MayRest = true,
                 LogFailure = error => Log.PollFailed(logger, error),
             },
             stoppingToken
@@ -39,7 +40,9 @@ internal sealed partial class ClusterMonitor(ClusterNode node, JobRunner jobs, I
     {
         try
         {
-            if (_schedule.NextRound(_latest?.Nodes.Length ?? 0, node.Pool?.Context.Layout.Fingerprint ?? 0))
+            // The rounds of a resting node are too far apart to skip any.
+            var isDue = _schedule.NextRound(_latest?.Nodes.Length ?? 0, node.Pool?.Context.Layout.Fingerprint ?? 0);
+            if (isDue || jobs.Rest.IsResting)
             {
                 Store(await node.GetStatusAsync(isPoll: true, cancellationToken));
             }

@@ -26,6 +26,9 @@ internal static class DiskProtocol
     /// </summary>
     public const string Test = "test";
 
+    /// <summary>The query parameter with the milliseconds for which a calm node holds back its response to a GET of <see cref="Root"/>.</summary>
+    public const string Hold = "hold";
+
     /// <summary>A POST to <c>/disks/{disk}/repairs</c> runs the <see cref="RepairJob"/> in its query. The result is a Boolean.</summary>
     public const string Repairs = "repairs";
 
@@ -122,6 +125,9 @@ internal sealed record NodeDisks(string Node, string? StoreId, ImmutableArray<Re
 
     /// <summary>Always true. Without it, release 0.9.0 sends one request for each shard that it deletes.</summary>
     public bool DeletesMany { get; init; }
+
+    /// <summary>See <see cref="RestState.IsCalm"/>. Release 0.9.0 never sets it.</summary>
+    public bool IsCalm { get; init; }
 
     public WriteReport Writes { get; init; } = new(0, []);
 

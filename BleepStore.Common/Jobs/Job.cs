@@ -34,6 +34,9 @@ internal sealed record Job(string Name, TimeSpan Interval, Func<CancellationToke
     /// <summary>Lengthens the interval by this multiple of the time that a step needs to find no work. This limits the cost of an idle scan.</summary>
     public int IdleFactor { get; init; }
 
+    /// <summary>True if a pass that is due while the server rests may wait for the next tick. See <see cref="RestState"/>.</summary>
+    public bool MayRest { get; init; }
+
     /// <summary>Starts the next step before the interval or the retry delay has passed.</summary>
     public WorkSignal? Signal { get; init; }
 

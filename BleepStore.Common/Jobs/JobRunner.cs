@@ -14,6 +14,8 @@ internal sealed class JobRunner(TimeProvider time)
 
     public TimeProvider Time => time;
 
+    public RestState Rest { get; } = new(time);
+
     /// <summary>Logs the exceptions of jobs that have no log message of their own. Null until the server has a log.</summary>
     public Action<string, Exception>? LogFailure { get; set; }
 
@@ -83,9 +85,10 @@ internal sealed class JobRunner(TimeProvider time)
         var signal = job.Signal ?? new WorkSignal();
         var delay = job.InitialDelay;
         var lastIdleStep = TimeSpan.Zero;
+        var mayRest = false;
         for (
             var pause = TimeSpan.Zero;
-            await WaitAsync(signal, delay, pause, requests, cancellationToken);
+            await WaitAsync(signal, delay, pause, mayRest, requests, cancellationToken);
             pause = job.StepPause
         )
         {
@@ -108,6 +111,7 @@ internal sealed class JobRunner(TimeProvider time)
                     ? job.StepPause
                     : (job.GetInterval?.Invoke() ?? job.Interval) + (job.IdleFactor * Min(elapsed, lastIdleStep));
                 lastIdleStep = elapsed;
+                mayRest = job.MayRest && !hasMore && state.Failures == 0;
                 requests.EndStep(hasMore);
             }
             catch (Exception) when (cancellationToken.IsCancellationRequested)
@@ -117,6 +121,7 @@ internal sealed class JobRunner(TimeProvider time)
             catch (Exception e)
             {
                 state.Fail(e);
+                mayRest = false;
                 delay = job.WasExpensive?.Invoke() == true ? job.Interval : job.Retry.DelayAfter(state.Failures);
                 requests.FailStep(e);
             }
@@ -158,10 +163,12 @@ internal sealed class JobRunner(TimeProvider time)
     }
 
     /// <summary>Waits for <paramref name="delay"/>, which a signal shortens to <paramref name="pause"/>. Returns false after cancellation.</summary>
+    /// <param name="mayRest">True to also wait for the next tick if the server is resting by then, unless a signal has arrived.</param>
     private async ValueTask<bool> WaitAsync(
         WorkSignal signal,
         TimeSpan delay,
         TimeSpan pause,
+        bool mayRest,
         PassRequests requests,
         CancellationToken cancellationToken
     )
@@ -170,6 +177,7 @@ internal sealed class JobRunner(TimeProvider time)
         var end = delay == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : delay;
         var interruption = requests.Interruption;
         var hasWaited = false;
+        var isSignaled = false;
         for (
             var left = end;
             left > TimeSpan.Zero && !interruption.IsCancellationRequested;
@@ -184,12 +192,18 @@ internal sealed class JobRunner(TimeProvider time)
             hasWaited |= !waiting.IsCompleted;
             if (await waiting)
             {
+                isSignaled = true;
                 end = Min(end, pause);
             }
             else if (left <= MaxWait)
             {
                 break;
             }
+        }
+
+        if (mayRest && !isSignaled)
+        {
+            await Rest.WaitForTickAsync(signal, interruption);
         }
 
         if (!hasWaited)

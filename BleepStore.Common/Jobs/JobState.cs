@@ -128,6 +128,7 @@ internal sealed class JobState : IDisposable
     /// <summary>Ends a step with a failure that the caller logs.</summary>
     public void Fail(string reason)
     {
+        _runner.Rest.Wake();
         lock (_history.Lock)
         {
             var now = Time.GetTimestamp();

@@ -154,6 +154,12 @@ internal sealed class EventDispatcher : IAsyncDisposable
 
             await Task.Delay(CountInterval, _context.Time, cancellationToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+            // A backlog must stay under watch, because its size decides whether writes are rejected.
+            if (Waiting.Events == 0)
+            {
+                await _context.Jobs.Rest.WaitForTickAsync(new WorkSignal(), cancellationToken);
+            }
         }
     }
 

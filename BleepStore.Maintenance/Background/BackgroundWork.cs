@@ -39,7 +39,10 @@ internal sealed partial class BackgroundWork(
             },
             Create("garbage_collection", deletion.CollectionInterval, token =>
                 collector.CollectBatchAsync(heartbeat, token)
-            ),
+            ) with
+            {
+                MayRest = true,
+            },
             Create("upload_expiration", ReapInterval, async token =>
                 await reaper.ReapBatchAsync(token) || await reaper.ForgetResultsAsync(token)
             ) with

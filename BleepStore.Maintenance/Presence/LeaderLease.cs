@@ -6,8 +6,7 @@ namespace BleepStore.Maintenance.Presence;
 /// The time for which a heartbeat lets its sender act as the maintenance leader. It grows while commits are slow, because a lease runs from
 /// the start of one heartbeat and must last until the end of the next. Only <see cref="Left"/> is thread-safe.
 /// </summary>
-/// <param name="interval">The time between two heartbeats.</param>
-internal sealed class LeaderLease(TimeSpan interval, TimeProvider time)
+internal sealed class LeaderLease(TimeProvider time)
 {
     // Two commits, and a margin for a slower one.
     private const double CommitsPerLease = 2.5;
@@ -16,8 +15,6 @@ internal sealed class LeaderLease(TimeSpan interval, TimeProvider time)
     // The lease must end before the server can be evicted.
     private static readonly TimeSpan Longest = EvictionFence.Timeout - TimeSpan.FromSeconds(5);
 
-    // Outlasts one failed heartbeat and its retry.
-    private readonly TimeSpan _shortest = TimeSpan.FromSeconds(Math.Max(7, interval.TotalSeconds + 3));
     private readonly long _origin = time.GetTimestamp();
     private readonly TimeSpan[] _commits = new TimeSpan[RememberedCommits];
     private long _renewals;
@@ -27,10 +24,13 @@ internal sealed class LeaderLease(TimeSpan interval, TimeProvider time)
     public TimeSpan Left => TimeSpan.FromTicks(Interlocked.Read(ref _endTicks)) - time.GetElapsedTime(_origin);
 
     /// <summary>Returns the lease for the next heartbeat to state.</summary>
-    public TimeSpan Propose()
+    /// <param name="interval">The time from that heartbeat to the following one.</param>
+    public TimeSpan Propose(TimeSpan interval)
     {
+        // Outlasts one failed heartbeat and its retry.
+        var shortest = TimeSpan.FromSeconds(Math.Max(7, interval.TotalSeconds + 3));
         var lease = TimeSpan.FromTicks(
-            Math.Clamp((interval + (CommitsPerLease * _commits.Max())).Ticks, _shortest.Ticks, Longest.Ticks)
+            Math.Clamp((interval + (CommitsPerLease * _commits.Max())).Ticks, shortest.Ticks, Longest.Ticks)
         );
 
         // Other servers act on a shorter lease as soon as the heartbeat commits, even if its response is lost.

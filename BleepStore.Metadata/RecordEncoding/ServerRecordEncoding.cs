@@ -43,6 +43,7 @@ internal static class ServerRecordEncoding
 
         writer.OptionalText(43, record.TraceUrl);
         writer.OptionalText(50, record.Report);
+        writer.Flag(51, record.IsCalm);
         return writer.Written;
     }
 
@@ -121,6 +122,9 @@ internal static class ServerRecordEncoding
                     break;
                 case 50:
                     record = record with { Report = reader.Text() };
+                    break;
+                case 51:
+                    record = record with { IsCalm = reader.Flag() };
                     break;
             }
         }

@@ -52,6 +52,9 @@ internal sealed record ServerRecord
     /// <summary>How long after sending this heartbeat the server may act as the leader. Zero while the server starts.</summary>
     internal TimeSpan Lease { get; init; }
 
+    /// <summary>See <see cref="RestState.IsCalm"/>. Release 0.9.0 never sets it, so no server rests beside that release.</summary>
+    internal bool IsCalm { get; init; }
+
     /// <summary>What the server cannot do because it cannot reach the disks of other servers.</summary>
     internal Impairments Impairments { get; init; }
 

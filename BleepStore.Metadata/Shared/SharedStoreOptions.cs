@@ -23,6 +23,9 @@ internal sealed record SharedStoreOptions
     /// <summary>Called when the database has lost commits, just before the process is told to exit.</summary>
     public Action? OnRollback { get; init; }
 
+    /// <summary>Woken by each commit of this process that is more than a heartbeat.</summary>
+    public RestState? Rest { get; init; }
+
     /// <summary>How long to retry a database request before failing.</summary>
     public TimeSpan RetryTimeout { get; init; } = TimeSpan.FromSeconds(8);
 

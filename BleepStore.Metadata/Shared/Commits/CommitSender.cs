@@ -7,7 +7,7 @@ namespace BleepStore.Metadata.Shared.Commits;
 /// Sends one of this process's commits and determines its outcome, even if responses are lost or requests arrive late. Each commit writes
 /// its batch number to the process's <see cref="LaneRow"/>, so that row shows whether the commit was applied.
 /// </summary>
-internal sealed class CommitSender(IRowStore store, LaneView view, LaneCoordinator lanes, TimeProvider timers)
+internal sealed class CommitSender(IRowStore store, LaneView view, LaneCoordinator lanes, TimeProvider timers, RestState? rest)
 {
     /// <summary>
     /// Sends the commit and returns true if it was applied. False guarantees that the commit has not been applied and never will be.
@@ -26,6 +26,11 @@ internal sealed class CommitSender(IRowStore store, LaneView view, LaneCoordinat
             batch > view.Own.Value.Batch,
             "A commit must have a new batch number, which reveals its outcome."
         );
+        if (RowKeys.ExceedHeartbeat(commit.Changes))
+        {
+            rest?.Wake();
+        }
+
         for (var isUnknown = false; ; )
         {
             try

@@ -72,7 +72,7 @@ internal sealed class LaneWriter
         _membership = new LaneMembership(store, _view, lanes, options.Timers);
         _closer = new BucketCloser(_view, options.Timers);
         _applier = new BatchApplier(store, _view, _rows, scope, _transaction, _arbiter, _closer);
-        _sender = new CommitSender(store, _view, lanes, options.Timers);
+        _sender = new CommitSender(store, _view, lanes, options.Timers, options.Rest);
     }
 
     public EvictionFence Fence { get; }

@@ -82,6 +82,10 @@ internal static class RowKeys
     public static bool IsVersioned(RowKey key) =>
         (RowKind)key.Bytes[0] is RowKind.Control or RowKind.Lane or RowKind.Guard;
 
+    /// <summary>Returns whether a commit changes any row that a heartbeat does not.</summary>
+    public static bool ExceedHeartbeat(IEnumerable<KeyValuePair<RowKey, RowChange>> changes) =>
+        changes.Any(static change => (RowKind)change.Key.Bytes[0] is not (RowKind.Server or RowKind.Lane or RowKind.Guard));
+
     public static RowKey Control() => First(RowKind.Control);
 
     public static RowKey Lane(int number) => Begin(RowKind.Lane).Number(number).Build();

@@ -74,6 +74,7 @@ internal static class MetadataStoreFactory
                     OnWaiting = message => (log ?? WriteToStandardError)(LogLevel.Warning, message),
                     OnMigrated = message => (log ?? WriteToStandardError)(LogLevel.Information, message),
                     ChecksClock = ChecksClock(environment),
+                    Rest = environment.Jobs?.Rest,
                 },
                 environment.CrashPoints.Hit,
                 environment.Leave,

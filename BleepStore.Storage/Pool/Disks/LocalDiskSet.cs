@@ -189,6 +189,11 @@ internal sealed class LocalDiskSet : IDiskSet
                 health.Fail(DescribeStall());
             }
 
+            if (!directory.IsOnline)
+            {
+                _settings.Jobs?.Rest.Wake();
+            }
+
             directory.SkippedProbes = directory.Probe.IsCompleted ? 0 : directory.SkippedProbes + 1;
             if (directory.IsHung)
             {

@@ -1,0 +1,99 @@
+using System.Diagnostics.CodeAnalysis;
+
+namespace BleepStore.Common;
+
+/// <summary>
+/// Decides whether a server is resting, which slows the background work that has opted in (ADR 44). A server is <i>calm</i> after
+/// <see cref="CalmTime"/> without activity of its own, and rests if its peers have been calm for as long. Only the calm is passed on to the
+/// peers, so that servers cannot keep each other awake. Thread-safe.
+/// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "The token source has no timer or wait handle.")]
+internal sealed class RestState(TimeProvider time)
+{
+    /// <summary>Longer than a heartbeat interval, so that a busy peer's heartbeats keep this server awake.</summary>
+    public static readonly TimeSpan CalmTime = TimeSpan.FromSeconds(10);
+
+    /// <summary>The interval of the tick at which all resting jobs run.</summary>
+    public static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(30);
+
+    // Activity is recorded at most this often, so that concurrent requests only read the shared state.
+    private static readonly TimeSpan Resolution = TimeSpan.FromMilliseconds(100);
+
+    private CancellationTokenSource _nextWake = new();
+    private volatile bool _isEnabled;
+    private long _enabledAt;
+    private long _activeAt;
+    private long _peerActiveAt;
+
+    /// <summary>Returns true while a client's request is in progress.</summary>
+    public Func<bool> HasRequests { get; set; } = static () => false;
+
+    /// <summary>True if this server has had no activity of its own lately.</summary>
+    public bool IsCalm => _isEnabled && GetAge(ref _activeAt) >= CalmTime && !HasRequests();
+
+    public bool IsResting => IsCalm && GetAge(ref _peerActiveAt) >= CalmTime;
+
+    private CancellationToken NextWake => Volatile.Read(ref _nextWake).Token;
+
+    /// <summary>Lets the server rest. Until this call, it is never calm. The caller must report busy peers from now on.</summary>
+    public void Enable()
+    {
+        _enabledAt = time.GetTimestamp();
+        _activeAt = _enabledAt;
+        _peerActiveAt = _enabledAt;
+        _isEnabled = true;
+    }
+
+    /// <summary>Reports activity of this server, such as a request, a commit or a failure. Cheap, and safe to call under a lock.</summary>
+    public void Wake() => Record(ref _activeAt);
+
+    /// <summary>Reports that a peer is not calm.</summary>
+    public void WakeForPeer() => Record(ref _peerActiveAt);
+
+    /// <summary>If the server is resting, waits for the next tick, a wake, the signal or cancellation. Never throws.</summary>
+    public Task WaitForTickAsync(WorkSignal signal, CancellationToken cancellationToken)
+    {
+        if (!IsResting)
+        {
+            return Task.CompletedTask;
+        }
+
+        var sinceTick = TimeSpan.FromTicks(GetAge(ref _enabledAt).Ticks % TickInterval.Ticks);
+        return WaitWhileRestingAsync(signal, TickInterval - sinceTick, cancellationToken);
+    }
+
+    /// <summary>If the server is resting, waits for a wake, the signal, the timeout or cancellation. Never throws.</summary>
+    public Task WaitWhileRestingAsync(WorkSignal signal, TimeSpan timeout, CancellationToken cancellationToken) =>
+        WaitWhileAsync(() => IsResting, signal, timeout, cancellationToken);
+
+    /// <summary>If the server is calm, waits for a wake, the timeout or cancellation. Never throws.</summary>
+    public Task WaitWhileCalmAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        WaitWhileAsync(() => IsCalm, new WorkSignal(), timeout, cancellationToken);
+
+    private async Task WaitWhileAsync(
+        Func<bool> condition,
+        WorkSignal signal,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        // Take the token first, so that a wake after the check cancels it.
+        var wake = NextWake;
+        if (condition())
+        {
+            using var end = CancellationTokenSource.CreateLinkedTokenSource(wake, cancellationToken);
+            await signal.WaitAsync(timeout, time, end.Token);
+        }
+    }
+
+    private TimeSpan GetAge(ref long timestamp) => time.GetElapsedTime(Volatile.Read(ref timestamp));
+
+    private void Record(ref long timestamp)
+    {
+        if (_isEnabled && GetAge(ref timestamp) >= Resolution)
+        {
+            Volatile.Write(ref timestamp, time.GetTimestamp());
+            Interlocked.Exchange(ref _nextWake, new CancellationTokenSource()).Cancel();
+        }
+    }
+}
