@@ -254,7 +254,11 @@ internal sealed class DatabaseCoordinator : ICoordinator
     private async Task GreetAbsentNodesAsync(string storeId, CancellationToken cancellationToken)
     {
         await using var greeter = new Greeter(_certificates, _time);
-        var job = Job.Every("peer_greetings", GreetingInterval, Greet) with { InitialDelay = GreetingInterval, MayRest = true };
+        var job = Job.Every("peer_greetings", GreetingInterval, Greet) with
+        {
+            InitialDelay = GreetingInterval,
+            MayRest = true,
+        };
         await (_settings.Jobs ?? new JobRunner(_time)).RunAsync(job, cancellationToken);
 
         void Greet()

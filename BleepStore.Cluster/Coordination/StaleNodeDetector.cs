@@ -75,7 +75,10 @@ internal sealed class StaleNodeDetector(
 
     public void Start() =>
         _running = (settings.Jobs ?? new JobRunner(time)).RunAsync(
-            Job.Every("peer_greetings", Interval, GreetAllAsync) with { MayRest = true },
+            Job.Every("peer_greetings", Interval, GreetAllAsync) with
+            {
+                MayRest = true,
+            },
             _shutdown.Token
         );
 

@@ -52,7 +52,8 @@ internal sealed class PeerWatch : IDisposable
         {
             return await _http.GetFromJsonAsync(path, DiskReportJson.Default.NodeDisks, end.Token);
         }
-        catch (Exception e) when (e is HttpRequestException or IOException or JsonException or OperationCanceledException)
+        catch (Exception e)
+            when (e is HttpRequestException or IOException or JsonException or OperationCanceledException)
         {
             return null;
         }

@@ -110,7 +110,14 @@ internal sealed partial class HoldCondition(
     }
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
-        jobs.RunAsync(Job.Every("copy_check", Interval, UpdateAsync) with { InitialDelay = Interval, MayRest = true }, stoppingToken);
+        jobs.RunAsync(
+            Job.Every("copy_check", Interval, UpdateAsync) with
+            {
+                InitialDelay = Interval,
+                MayRest = true,
+            },
+            stoppingToken
+        );
 
     private StatusFinding? FindFinding() =>
         ownership.Finding?.Kind switch

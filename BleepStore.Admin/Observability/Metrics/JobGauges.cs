@@ -39,6 +39,11 @@ internal sealed class JobGauges : IGaugeSet
             () => Measure(job => job.LastFailure?.ToUnixTimeSeconds()),
             description: "Unix time of the last error of a job."
         );
+        meter.CreateObservableGauge(
+            "bleepstore_resting",
+            () => jobs?.Rest.IsResting == true ? 1L : 0L,
+            description: "1 while the server is idle, and its background jobs run less often."
+        );
 
         IEnumerable<Measurement<long>> Measure(Func<JobStatus, long?> read)
         {

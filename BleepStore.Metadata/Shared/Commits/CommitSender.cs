@@ -7,7 +7,13 @@ namespace BleepStore.Metadata.Shared.Commits;
 /// Sends one of this process's commits and determines its outcome, even if responses are lost or requests arrive late. Each commit writes
 /// its batch number to the process's <see cref="LaneRow"/>, so that row shows whether the commit was applied.
 /// </summary>
-internal sealed class CommitSender(IRowStore store, LaneView view, LaneCoordinator lanes, TimeProvider timers, RestState? rest)
+internal sealed class CommitSender(
+    IRowStore store,
+    LaneView view,
+    LaneCoordinator lanes,
+    TimeProvider timers,
+    RestState? rest
+)
 {
     /// <summary>
     /// Sends the commit and returns true if it was applied. False guarantees that the commit has not been applied and never will be.

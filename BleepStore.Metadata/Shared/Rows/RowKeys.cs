@@ -84,7 +84,9 @@ internal static class RowKeys
 
     /// <summary>Returns whether a commit changes any row that a heartbeat does not.</summary>
     public static bool ExceedHeartbeat(IEnumerable<KeyValuePair<RowKey, RowChange>> changes) =>
-        changes.Any(static change => (RowKind)change.Key.Bytes[0] is not (RowKind.Server or RowKind.Lane or RowKind.Guard));
+        changes.Any(static change =>
+            (RowKind)change.Key.Bytes[0] is not (RowKind.Server or RowKind.Lane or RowKind.Guard)
+        );
 
     public static RowKey Control() => First(RowKind.Control);
 

@@ -157,6 +157,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause,
         {
             // Older releases do not survive damage. The others must repair all of it before another node is damaged.
             var isDamaging = round % 2 == 0 && _isUpgraded;
+            await (round % 4 == 1 && _isUpgraded ? BreakAtRestAsync(network, clients) : Task.CompletedTask);
             using var end = new CancellationTokenSource();
             var requests = history.RunAsync(TimeoutDuringFaults, end.Token);
             crowd.Start(CancellationToken.None);
@@ -247,6 +248,22 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause,
         }
 
         return null;
+    }
+
+    /// <summary>Lets a fault hit a resting cluster. The checks of the following round cover what it did to the data.</summary>
+    private async Task BreakAtRestAsync(FaultNetwork network, CrashClient[] clients)
+    {
+        await ClusterRest.WaitAsync(clients);
+        Count("rests");
+        var heal = await BreakAsync(network);
+        await Task.Delay(_random.Next(500, 15_000), CancellationToken.None);
+        foreach (var repair in heal.GetInvocationList().Cast<Func<Task>>())
+        {
+            await repair();
+        }
+
+        await WaitUntilAllServeAsync(clients);
+        await WaitUntilHealthyAsync(network, clients);
     }
 
     /// <summary>Damages one node's data or clock, taking each kind of damage in turn. Returns the action that ends the fault.</summary>

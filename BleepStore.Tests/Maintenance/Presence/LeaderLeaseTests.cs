@@ -8,23 +8,25 @@ namespace BleepStore.Tests.Maintenance.Presence;
 public sealed class LeaderLeaseTests
 {
     private readonly FakeTimeProvider _time = new();
+    private TimeSpan _interval = TimeSpan.FromSeconds(3);
 
     [Theory]
     [InlineData(3, 7)]
     [InlineData(6, 9)]
     public void The_lease_is_shorter_than_ten_seconds_unless_recent_commits_were_slow(int interval, int seconds)
     {
-        var lease = new LeaderLease(TimeSpan.FromSeconds(interval), _time);
+        _interval = TimeSpan.FromSeconds(interval);
+        var lease = new LeaderLease(_time);
         lease.Left.ShouldBe(TimeSpan.Zero);
         Commit(lease, seconds: 3600);
-        lease.Propose().ShouldBeLessThan(EvictionFence.Timeout);
+        lease.Propose(_interval).ShouldBeLessThan(EvictionFence.Timeout);
 
         for (var beat = 0; beat < 5; beat++)
         {
             Commit(lease, seconds: 0.1);
         }
 
-        lease.Propose().ShouldBe(TimeSpan.FromSeconds(seconds));
+        lease.Propose(_interval).ShouldBe(TimeSpan.FromSeconds(seconds));
     }
 
     [Theory]
@@ -32,9 +34,11 @@ public sealed class LeaderLeaseTests
     [InlineData(3, 10)]
     [InlineData(6, 3.5)]
     [InlineData(6, 10)]
+    [InlineData(9, 3.5)]
     public void The_lease_does_not_lapse_while_commits_stay_slow(int interval, double seconds)
     {
-        var lease = new LeaderLease(TimeSpan.FromSeconds(interval), _time);
+        _interval = TimeSpan.FromSeconds(interval);
+        var lease = new LeaderLease(_time);
         Commit(lease, seconds);
         Commit(lease, seconds);
 
@@ -48,7 +52,7 @@ public sealed class LeaderLeaseTests
     [Fact]
     public void A_shorter_lease_applies_even_if_the_response_to_its_heartbeat_is_lost()
     {
-        var lease = new LeaderLease(TimeSpan.FromSeconds(3), _time);
+        var lease = new LeaderLease(_time);
         Commit(lease, seconds: 8);
         for (var beat = 0; beat < 5; beat++)
         {
@@ -56,7 +60,7 @@ public sealed class LeaderLeaseTests
         }
 
         lease.Left.ShouldBe(TimeSpan.FromSeconds(23));
-        _time.Advance(lease.Propose());
+        _time.Advance(lease.Propose(_interval));
 
         lease.Left.ShouldBe(TimeSpan.Zero);
     }
@@ -82,7 +86,7 @@ public sealed class LeaderLeaseTests
     // Returns what was left of the previous lease when the heartbeat committed.
     private TimeSpan Commit(LeaderLease lease, double seconds)
     {
-        var (started, stated) = (_time.GetTimestamp(), lease.Propose());
+        var (started, stated) = (_time.GetTimestamp(), lease.Propose(_interval));
         _time.Advance(TimeSpan.FromSeconds(seconds));
         var left = lease.Left;
         lease.Renew(started, stated);

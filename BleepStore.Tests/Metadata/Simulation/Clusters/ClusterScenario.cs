@@ -90,6 +90,12 @@ internal sealed record ClusterScenario(int Seed)
 
     public TimeSpan IndexInterval { get; init; } = TimeSpan.FromSeconds(1);
 
+    /// <summary>True to let the recovered cluster come to rest, and then disrupt it again.</summary>
+    public bool Rests { get; init; }
+
+    /// <summary>True to send heartbeats at rest as a Raft cluster does.</summary>
+    public bool SlowsHeartbeats { get; init; }
+
     public PoolRule Removed { get; init; }
 
     /// <summary>Chooses all parameters at random. Each run omits about half of the disruptions, because one can hide the races of another.</summary>
@@ -109,6 +115,8 @@ internal sealed record ClusterScenario(int Seed)
             GracePeriod = TimeSpan.FromSeconds(dice.Pick(0, 0, 4)),
             CopyRate = dice.Pick(0.1, 0.3),
             IndexInterval = TimeSpan.FromSeconds(dice.Pick(1, 1, 10)),
+            Rests = true,
+            SlowsHeartbeats = dice.Chance(0.5),
         };
     }
 

@@ -10,7 +10,7 @@ using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Tests.Metadata.Simulation.Clusters;
 
-/// <summary>One run of a database cluster: clients and disruptions, then recovery, and finally the search for leaked shards.</summary>
+/// <summary>One run of a database cluster: clients and disruptions, then recovery, the same after a rest, and finally the search for leaked shards.</summary>
 internal sealed class ClusterSimulation
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
@@ -112,11 +112,30 @@ internal sealed class ClusterSimulation
     private async Task RunPhasesAsync()
     {
         await SetUpAsync();
-        var (disruptor, end) = (new Disruptor(this), Dice.Now + Scenario.Duration);
+        var disruptor = new Disruptor(this);
         var kinds = Enum.GetValues<Disruptions>()
             .Where(kind => (kind & Scenario.Disruptions) != Disruptions.None)
             .DefaultIfEmpty()
             .ToList();
+        await DisruptAndRecoverAsync(disruptor, kinds, Scenario.Duration);
+        if (Scenario.Rests)
+        {
+            await UntilAsync("The nodes did not rest", () =>
+                Task.FromResult(ReadyNodes.TrueForAll(node => node.Rest.IsResting))
+            );
+            await Dice.SleepAsync(Dice.UpTo(RestState.TickInterval));
+            Count("Rested");
+            Dice.Start(() => disruptor.DisruptAsync(Dice.Pick(kinds)));
+            await Dice.SleepAsync(Dice.UpTo(15 * Second));
+            await DisruptAndRecoverAsync(disruptor, kinds, 5 * Second);
+        }
+
+        await CheckLeaksAsync();
+    }
+
+    private async Task DisruptAndRecoverAsync(Disruptor disruptor, List<Disruptions> kinds, TimeSpan duration)
+    {
+        var end = Dice.Now + duration;
         Dice.Start(() =>
             RepeatAsync(
                 Second,
@@ -142,7 +161,6 @@ internal sealed class ClusterSimulation
         Drives.ForEach(drive => drive.Enlarge(1 << 30));
         await AbortUploadsAsync();
         await RecoverAsync();
-        await CheckLeaksAsync();
     }
 
     private async Task SetUpAsync()

@@ -20,7 +20,8 @@ public sealed class ClusterSimulationTests(ITestOutputHelper output)
         ShouldHavePassed(lines, seeds);
 
         // The runs prove nothing unless the oracle has had something to check.
-        string[] expected = seeds < UsualSeeds ? [] : ["Acknowledged", "Claim", "Get", "Indexed", "Link", "Removable"];
+        string[] expected =
+            seeds < UsualSeeds ? [] : ["Acknowledged", "Claim", "Get", "Indexed", "Link", "Removable", "Rested"];
         expected.ShouldAllBe(outcome => lines.Last().Contains($"[{outcome},", StringComparison.Ordinal));
 
         (await SimulateAsync(TimeSpan.FromMinutes(5), seeds.ToString(CultureInfo.InvariantCulture)))[0]

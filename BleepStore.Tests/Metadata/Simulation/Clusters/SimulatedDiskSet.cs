@@ -62,6 +62,11 @@ internal sealed class SimulatedDiskSet(ClusterSimulation run, SimulatedNode owne
             ),
         ];
         Array.ForEach(_links, link => link.Poll());
+        if (Local.Exists(disk => !disk.Status.IsOnline) || Array.Exists(_links, link => !link.IsOnline))
+        {
+            owner.Rest.Wake();
+        }
+
         ImmutableArray<IDisk> disks = [.. Local, .. _links.SelectMany(link => link.Disks)];
         Disks = disks.SequenceEqual(Disks) ? Disks : disks;
         owner.Clock.Wake(SimulatedLink.PollInterval, Share);

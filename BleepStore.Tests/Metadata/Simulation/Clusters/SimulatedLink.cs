@@ -52,6 +52,11 @@ internal sealed class SimulatedLink(ClusterSimulation run, SimulatedNode owner, 
         }
 
         (_peer, _silence) = (peer, 0);
+        if (peer is { Rest.IsCalm: false })
+        {
+            owner.Rest.WakeForPeer();
+        }
+
         if (peer is not null)
         {
             (RunsRepairs, Writes) = (peer.Disks.RunRepair is not null, peer.Disks.ReportWrites());
@@ -72,6 +77,7 @@ internal sealed class SimulatedLink(ClusterSimulation run, SimulatedNode owner, 
         CancellationToken cancellationToken
     )
     {
+        owner.Rest.Wake();
         var (peer, closed) = (_peer ?? throw Unavailable(), _closed.Token);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(closed, cancellationToken);
         try

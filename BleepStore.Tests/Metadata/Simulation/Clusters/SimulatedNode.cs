@@ -23,6 +23,7 @@ namespace BleepStore.Tests.Metadata.Simulation.Clusters;
 internal sealed class SimulatedNode
 {
     private readonly ClusterSimulation _run;
+    private readonly JobRunner _jobs;
     private BlobSweeper _sweeper = null!;
     private OrphanScanner _orphans = null!;
 
@@ -30,12 +31,19 @@ internal sealed class SimulatedNode
     {
         (_run, Host) = (run, host);
         Clock = new ProcessClock(run.Dice, run.Dice.UpTo(TimeSpan.FromSeconds(2)));
+        _jobs = new JobRunner(Clock)
+        {
+            LogFailure = (name, error) => Log<JobRunner>().LogWarning(error, "Job {Name} failed", name),
+        };
+        Rest.HasRequests = () => Requests.Count > 0;
         Disks = new SimulatedDiskSet(run, this);
     }
 
     public SimulatedHost Host { get; }
 
     public ProcessClock Clock { get; }
+
+    public RestState Rest => _jobs.Rest;
 
     public SimulatedDiskSet Disks { get; }
 
@@ -75,7 +83,9 @@ internal sealed class SimulatedNode
         Requests.Add(started);
         Clock.Wake(TimeSpan.Zero, () => _run.Dice.Start(async () =>
             {
+                Rest.Wake();
                 await SimulationRun.IgnoreFailureAsync(request);
+                Rest.Wake();
                 Requests.Remove(started);
             }));
     }
@@ -138,12 +148,11 @@ internal sealed class SimulatedNode
             new PendingBlobs(isTracked: false),
             Log<ContentWriter>()
         );
-        var jobs = new JobRunner(Clock)
-        {
-            LogFailure = (name, error) => Log<JobRunner>().LogWarning(error, "Job {Name} failed", name),
-        };
         var rejoiner = new Rejoiner(Metadata, boot, ids, Clock) { NewSequenceBase = NewSequenceBase };
-        Heartbeat = new Heartbeat(Metadata, Readers, boot, rejoiner, Clock, Log<Heartbeat>(), jobs);
+        Heartbeat = new Heartbeat(Metadata, Readers, boot, rejoiner, Clock, Log<Heartbeat>(), _jobs)
+        {
+            SlowsAtRest = scenario.SlowsHeartbeats,
+        };
         await new PeerReachCheck(Heartbeat, Pool).StartAsync(none);
         await RunAsync(Heartbeat);
 
@@ -184,11 +193,20 @@ internal sealed class SimulatedNode
         );
         var reaper = new UploadReaper(Metadata, TimeSpan.FromDays(1), Clock);
         await RunAsync(
-            new BackgroundWork(_sweeper, collector, reaper, lifecycle, Heartbeat, deletion, jobs, Log<BackgroundWork>())
+            new BackgroundWork(
+                _sweeper,
+                collector,
+                reaper,
+                lifecycle,
+                Heartbeat,
+                deletion,
+                _jobs,
+                Log<BackgroundWork>()
+            )
         );
         _run.Dice.Start(() =>
             new PoolWorker(Pool, () => Heartbeat.IsLeader, ownership.VerifyAsync) { Ids = ids }.RunAsync(
-                jobs,
+                _jobs,
                 Heartbeat,
                 none
             )
@@ -209,6 +227,7 @@ internal sealed class SimulatedNode
             Timers = Clock,
             WriterId = id,
             HasCommitterThread = false,
+            Rest = Rest,
         };
         Metadata = await SharedMetadataStore.OpenAsync(
             connection,
