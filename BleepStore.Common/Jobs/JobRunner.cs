@@ -203,7 +203,7 @@ internal sealed class JobRunner(TimeProvider time)
 
         if (mayRest && !isSignaled)
         {
-            await Rest.WaitForTickAsync(signal, interruption);
+            await Rest.WaitForTickAsync(time.GetElapsedTime(started) - end, signal, interruption);
         }
 
         if (!hasWaited)

@@ -51,7 +51,8 @@ internal sealed class RestState(TimeProvider time)
     public void WakeForPeer() => Record(ref _peerActiveAt);
 
     /// <summary>If the server is resting, waits for the next tick, a wake, the signal or cancellation. Never throws.</summary>
-    public Task WaitForTickAsync(WorkSignal signal, CancellationToken cancellationToken)
+    /// <param name="overdue">How long the work has been due. It does not wait if a tick has passed meanwhile, as after a suspension.</param>
+    public Task WaitForTickAsync(TimeSpan overdue, WorkSignal signal, CancellationToken cancellationToken)
     {
         if (!IsResting)
         {
@@ -59,7 +60,9 @@ internal sealed class RestState(TimeProvider time)
         }
 
         var sinceTick = TimeSpan.FromTicks(GetAge(ref _enabledAt).Ticks % TickInterval.Ticks);
-        return WaitWhileRestingAsync(signal, TickInterval - sinceTick, cancellationToken);
+        return overdue >= sinceTick
+            ? Task.CompletedTask
+            : WaitWhileRestingAsync(signal, TickInterval - sinceTick, cancellationToken);
     }
 
     /// <summary>If the server is resting, waits for a wake, the signal, the timeout or cancellation. Never throws.</summary>

@@ -158,7 +158,7 @@ internal sealed class EventDispatcher : IAsyncDisposable
             // A backlog must stay under watch, because its size decides whether writes are rejected.
             if (Waiting.Events == 0)
             {
-                await _context.Jobs.Rest.WaitForTickAsync(new WorkSignal(), cancellationToken);
+                await _context.Jobs.Rest.WaitForTickAsync(overdue: TimeSpan.Zero, new WorkSignal(), cancellationToken);
             }
         }
     }

@@ -6,10 +6,15 @@ namespace BleepStore.Tests.Common;
 public sealed class RestTests
 {
     private readonly Scheduler _scheduler = new(seed: 1);
+    private readonly ProcessClock _clock;
     private readonly JobRunner _runner;
     private readonly List<double> _steps = [];
 
-    public RestTests() => _runner = new JobRunner(new ProcessClock(_scheduler));
+    public RestTests()
+    {
+        _clock = new ProcessClock(_scheduler);
+        _runner = new JobRunner(_clock);
+    }
 
     private RestState Rest => _runner.Rest;
 
@@ -40,6 +45,16 @@ public sealed class RestTests
             Rest.Wake();
             await SleepAsync(80);
             _steps.ShouldBe([0, 60]);
+        });
+
+    [Fact]
+    public void A_job_whose_tick_passed_while_the_process_was_suspended_runs_at_once() =>
+        Run(Create(intervalSeconds: 12), async () =>
+        {
+            await SleepAsync(1);
+            _clock.Pause(Seconds(39));
+            await SleepAsync(45);
+            _steps.ShouldBe([0, 40]);
         });
 
     [Fact]
