@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
-using System.Net.Http.Json;
 using System.Text.Json;
 using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
