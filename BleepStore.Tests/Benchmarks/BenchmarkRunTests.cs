@@ -245,7 +245,7 @@ public sealed class BenchmarkRunTests
     }
 
     [Theory]
-    [InlineData("idle single --minio-only --seconds 1", @"\| MinIO \S+ \| \d+\.\d\d \| \d+\.\d\d \|")]
+    [InlineData("idle single --minio-only --settle 1 --seconds 1", @"\| MinIO \S+ (\| \d+\.\d+ ){3}\| [1-9]\d* \|")]
     [InlineData(
         "peers cluster --tls --only put-16m --rounds 1 --seconds 1 --jit-seconds 1",
         @"\| PUT 16 MiB, 18 connections[^|]*(\| [1-9][^|]+){2}\| \d+\.\d\d"

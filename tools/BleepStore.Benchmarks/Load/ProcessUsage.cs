@@ -46,10 +46,10 @@ internal static class ProcessUsage
     }
 
     /// <summary>Returns the bytes that the processes have read from files, including cached ones.</summary>
-    public static long BytesRead(IEnumerable<int> processIds) =>
-        processIds.Sum(id =>
-            long.Parse(File.ReadLines(PathOf(id, "io")).First()["rchar:".Length..], CultureInfo.InvariantCulture)
-        );
+    public static long BytesRead(IEnumerable<int> processIds) => processIds.Sum(id => Io(id, "rchar:"));
+
+    /// <summary>Returns the bytes that the processes have caused to be written to disks.</summary>
+    public static long BytesWritten(IEnumerable<int> processIds) => processIds.Sum(id => Io(id, "write_bytes:"));
 
     /// <summary>Returns the current resident memory in bytes.</summary>
     public static long Resident(IEnumerable<int> processIds) => processIds.Sum(id => Status(id, "VmRSS:"));
@@ -101,6 +101,12 @@ internal static class ProcessUsage
         var fields = Split(stat);
         return long.Parse(fields[11], CultureInfo.InvariantCulture)
             + long.Parse(fields[12], CultureInfo.InvariantCulture);
+    }
+
+    private static long Io(int id, string field)
+    {
+        var line = File.ReadLines(PathOf(id, "io")).First(line => line.StartsWith(field, StringComparison.Ordinal));
+        return long.Parse(line[field.Length..], CultureInfo.InvariantCulture);
     }
 
     private static long Status(int id, string field)
