@@ -91,7 +91,6 @@ internal sealed record TracedHttp(
         "x-amz-bucket-region",
         "x-amz-checksum-mode",
         "x-amz-checksum-type",
-        "x-amz-content-sha256",
         "x-amz-copy-source",
         "x-amz-copy-source-range",
         "x-amz-date",
@@ -152,11 +151,17 @@ internal sealed record TracedHttp(
         var shown = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var (name, value) in headers.Where(header => IsName(header.Key)).Take(MaxFields))
         {
-            shown[name] = ShownHeaders.Contains(name) ? ShowHeader(value.ToString()) : LogText.Redacted;
+            shown[name] = IsShown(name, value.ToString()) ? ShowHeader(value.ToString()) : LogText.Redacted;
         }
 
         return shown;
     }
+
+    // A body's hash would confirm a guess of the body, which can hold a password. A mode such as UNSIGNED-PAYLOAD is harmless.
+    private static bool IsShown(string header, string value) =>
+        header.Equals("x-amz-content-sha256", StringComparison.OrdinalIgnoreCase)
+            ? value.Contains("-PAYLOAD", StringComparison.Ordinal)
+            : ShownHeaders.Contains(header);
 
     private static string Show(string value) => TracedRequest.Show(value, MaxValueLength)!;
 }
