@@ -101,7 +101,10 @@ internal sealed class RoleHolders(IMetadataStore metadata, AccountDirectory acco
             .ToDictionaryAsync(group => group.Name, GrantedTo, StringComparer.Ordinal, cancellationToken);
         var ofUsers = await FindAmongAsync(policy, IdentityKind.User, AppliesTo, trusted, cancellationToken);
         var ofRoles = await FindAmongAsync(policy, IdentityKind.Role, HasPolicy, trusted, cancellationToken);
-        return groups.Values.Append(ofUsers).Append(ofRoles).Max();
+
+        // Commands and LDAP mappings prefer the account's own policy to a built-in one of the same name.
+        var hidden = policy.AccountId == root.Id ? ManagedPolicy.RoleNamed(policy.Name) : ServerRole.None;
+        return groups.Values.Append(ofUsers).Append(ofRoles).Append(hidden).Max();
 
         bool AppliesTo(IdentityRecord user) => HasPolicy(user) || user.Groups.Any(groups.ContainsKey);
 

@@ -93,6 +93,13 @@ internal sealed record ManagedPolicy(
             _ => ServerRole.None,
         };
 
+    /// <summary>Returns the server role whose policy has a name, in any case.</summary>
+    public static ServerRole RoleNamed(string name) =>
+        AwsManaged
+            .Where(policy => policy.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
+            .Select(policy => RoleOf(policy.Arn))
+            .FirstOrDefault();
+
     /// <summary>Returns the AWS managed policy with the given ARN, or null.</summary>
     public static ManagedPolicy? FindAwsManaged(string arn) =>
         arn.StartsWith(AwsPrefix, StringComparison.Ordinal)

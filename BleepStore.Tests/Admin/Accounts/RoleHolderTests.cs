@@ -90,6 +90,19 @@ public sealed class RoleHolderTests(TeamSite site) : IClassFixture<TeamSite>
         Encoding.UTF8.GetString(response.Body).ShouldContain("affects a holder");
     }
 
+    [Theory]
+    [InlineData("CreatePolicy PolicyName=BleepStoreAdministrator PolicyDocument=$document")]
+    [InlineData("CreatePolicy PolicyName=bleepstoreadministrator Path=/other/ PolicyDocument=$document")]
+    [InlineData("mc PUT add-canned-policy?name=BleepStoreAdministrator $document")]
+    public async Task A_viewer_cannot_hide_the_administrator_role_behind_a_policy_of_its_name(string change)
+    {
+        var names = await CreateHoldersAsync(Viewer);
+
+        var status = await SendAsync(await site.CreateUserAsync(Viewer), change, names);
+
+        status.ShouldBe(403);
+    }
+
     [Fact]
     public async Task A_narrowed_holder_rotates_its_own_keys_but_cannot_lift_its_Deny()
     {
