@@ -1,13 +1,20 @@
+using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Ldap;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
 
 namespace BleepStore.S3.Accounts;
 
 /// <summary>Maps policies to directory users and groups, for the administrative APIs and the configuration. Thread-safe.</summary>
-internal sealed class DirectoryMappings(LdapDirectory directory, DirectoryIdentities records, IdentityEditor identities)
+internal sealed class DirectoryMappings(
+    IMetadataStore metadata,
+    LdapDirectory directory,
+    DirectoryIdentities records,
+    IdentityEditor identities
+)
 {
     public const string Declared =
         "This mapping is defined in auth.ldap.mappings. Remove it there and restart the server.";
@@ -213,8 +220,20 @@ internal sealed class DirectoryMappings(LdapDirectory directory, DirectoryIdenti
             }
         }
 
+        var newRoles = arns.Except(identity.Directory!.DeclaredPolicies)
+            .Where(arn => ManagedPolicy.RoleOf(arn) != ServerRole.None)
+            .ToList();
+        if (
+            newRoles.Count > 0
+            && await ServerRoleSupport.FindObstacleAsync(metadata, cancellationToken) is { } obstacle
+        )
+        {
+            arns.RemoveAll(newRoles.Contains);
+            problems.Add($"auth.ldap.mappings: {mappings[0].Subject} does not get its server role yet. {obstacle}");
+        }
+
         var change = new DeclareDirectoryPolicies(
-            identity.Directory!.Id,
+            identity.Directory.Id,
             [.. mappings.Select(mapping => mapping.Subject)],
             [.. arns]
         );

@@ -1,7 +1,10 @@
 using BleepStore.Configuration.Declarations;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
 using BleepStore.S3.Rules.Policies;
 
 namespace BleepStore.Provisioning.Store.Declarations;
@@ -80,7 +83,7 @@ internal sealed class IdentityPlanner(
                 );
             }
 
-            var wanted = declared with { Document = document };
+            var wanted = await WithholdRolesAsync(declared with { Document = document }, planned, cancellationToken);
             var merged = Merge(current ?? planned, wanted);
             Merged[key] = merged;
             var differences = current is null ? [] : Compare(current, merged);
@@ -171,6 +174,49 @@ internal sealed class IdentityPlanner(
             : $"{setting} {string.Join(' ', now.Except(old).Select(item => "+" + item).Concat(old.Except(now).Select(item => "-" + item)))}";
     }
 
+    // A startup goes on without the role, because the upgrade cannot finish unless its servers start.
+    private async Task<DeclaredIdentity> WithholdRolesAsync(
+        DeclaredIdentity declared,
+        IdentityRecord record,
+        CancellationToken cancellationToken
+    )
+    {
+        var newRoles = declared.AttachedPolicies.Where(IsNewRole).ToList();
+        if (
+            newRoles.Count == 0
+            || await ServerRoleSupport.FindObstacleAsync(scope.Metadata, cancellationToken) is not { } obstacle
+        )
+        {
+            return declared;
+        }
+
+        var problem = $"The {scope.Describe(record)} cannot get {string.Join(" and ", newRoles)}. {obstacle}";
+        if (scope.IsStartup)
+        {
+            plan.Warn($"{problem} Then restart a server.");
+        }
+        else
+        {
+            plan.Errors.Add($"{scope.Describe(declared.Entry + ".attached_policies")}: {problem}");
+        }
+
+        return declared with
+        {
+            AttachedPolicies = [.. declared.AttachedPolicies.Except(newRoles)],
+        };
+
+        bool IsNewRole(string name)
+        {
+            var arn = ArnOf(record.AccountId, name);
+            return ManagedPolicy.RoleOf(arn) != ServerRole.None && !record.AttachedPolicies.Contains(arn);
+        }
+    }
+
+    private string ArnOf(string account, string policyName) =>
+        Planned.TryGetValue(IdentityKey.Of(account, IdentityKind.Policy, policyName), out var policy)
+            ? IdentityArn.Of(policy)
+            : DeclarationValidator.FindBuiltIn(policyName)!.Arn;
+
     private IdentityRecord? FindMerged(IdentityKey key) =>
         scope.Identities.TryGetValue(key, out var declared)
             ? Merge(
@@ -244,11 +290,7 @@ internal sealed class IdentityPlanner(
             ],
             [
                 .. declared
-                    .AttachedPolicies.Select(name =>
-                        Planned.TryGetValue(KeyOf(IdentityKind.Policy, name), out var policy)
-                            ? IdentityArn.Of(policy)
-                            : DeclarationValidator.FindBuiltIn(name)!.Arn
-                    )
+                    .AttachedPolicies.Select(name => ArnOf(record.AccountId, name))
                     .Union(
                         old.Policies.Intersect(record.AttachedPolicies)
                             .Where(arn =>

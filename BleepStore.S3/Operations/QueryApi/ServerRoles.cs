@@ -1,5 +1,4 @@
 using BleepStore.Metadata;
-using BleepStore.Metadata.Records;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
@@ -30,11 +29,9 @@ internal sealed class ServerRoles(
             _ => "the root credentials or the admin token",
         };
 
-    /// <summary>Returns why server roles cannot be used yet, or null. An older server would let anyone with IAM permissions take over a holder.</summary>
-    public async ValueTask<string?> FindObstacleAsync(CancellationToken cancellationToken) =>
-        await ServerFeatures.FindOldServerAsync(metadata, ServerFeatures.SafeDefaults, cancellationToken) is null
-            ? null
-            : "Server roles need every server to run this release. Finish the upgrade first.";
+    /// <inheritdoc cref="ServerRoleSupport.FindObstacleAsync"/>
+    public ValueTask<string?> FindObstacleAsync(CancellationToken cancellationToken) =>
+        ServerRoleSupport.FindObstacleAsync(metadata, cancellationToken);
 
     /// <summary>Returns the caller's role, as far as its other policies leave it.</summary>
     /// <param name="action">A further action that the caller's policies must allow, or null.</param>
