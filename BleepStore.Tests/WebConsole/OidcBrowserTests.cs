@@ -23,6 +23,25 @@ public sealed class OidcBrowserTests(ConsoleFixture fixture) : ConsoleTest(fixtu
     protected override BrowserNewContextOptions ContextOptions => new(base.ContextOptions) { IgnoreHTTPSErrors = true };
 
     [Fact]
+    public async Task The_page_says_that_it_waits_for_the_provider()
+    {
+        await using var server = await StartServerAsync("public", secret: "");
+        var page = $"{server.AdminEndpoint}console/";
+        await using var provider = await StartProviderAsync(page);
+        var exchange = new TaskCompletionSource<IRoute>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await Page.RouteAsync($"{page}oidc/token", exchange.SetResult);
+        await Page.GotoAsync(page);
+
+        await SignInAtProviderAsync("ann");
+
+        var waiting = Page.GetByRole(AriaRole.Heading, new() { Name = "Waiting for the identity provider" });
+        await waiting.WaitForAsync();
+        await (await exchange.Task.WaitAsync(Token)).ContinueAsync();
+        await Page.GetByRole(AriaRole.Navigation, new() { Name = "Main" }).WaitForAsync();
+        (await waiting.CountAsync()).ShouldBe(0);
+    }
+
+    [Fact]
     public async Task A_public_client_explains_failures_then_signs_in_to_the_requested_page_and_out()
     {
         await using var server = await StartServerAsync("public", secret: "");

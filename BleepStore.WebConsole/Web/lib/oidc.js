@@ -47,9 +47,10 @@ export async function startSignIn() {
 
 /**
  * Completes a sign-in if the provider has redirected to this page. Resolves to undefined otherwise.
+ * @param showWaiting  called before the code is exchanged, which can take seconds
  * @returns { token, name, sessionName, roles, signOutUrl }
  */
-export async function finishSignIn() {
+export async function finishSignIn(showWaiting) {
   const response = new URLSearchParams(location.search);
   if (!response.has('code') && !response.has('error')) return undefined;
 
@@ -69,6 +70,7 @@ export async function finishSignIn() {
       `The identity provider rejected the sign-in: ${response.get('error_description') ?? response.get('error')}`,
     );
 
+  showWaiting();
   const result = await post('token', {
     code: response.get('code'),
     code_verifier: flow.verifier,

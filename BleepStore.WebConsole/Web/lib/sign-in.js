@@ -22,7 +22,7 @@ export async function signIn(settings) {
   const link = takeLink();
   try {
     if (link) return await Session.begin(settings, link.get('access_key') ?? '', link.get('secret_key') ?? '');
-    const identity = settings.oidc && (await finishSignIn());
+    const identity = settings.oidc && (await finishSignIn(() => showCard('Waiting for the identity provider')));
     if (identity)
       return await (identity.roles.length === 1
         ? Session.assumeRole(settings, identity, identity.roles[0])
