@@ -39,6 +39,9 @@ public sealed class UsersTests(ConsoleFixture bed) : ConsoleTest(bed)
         await Button("More actions for Permissions").ClickAsync();
         await Page.GetByRole(AriaRole.Menuitem, new() { Name = "Create inline policy" }).ClickAsync();
         await Button("Save").ClickAsync();
+        await Dialog.GetByText("Replace BUCKET").WaitForAsync();
+        await policy.FillAsync((await policy.InputValueAsync()).Replace("BUCKET", Bucket, StringComparison.Ordinal));
+        await Button("Save").ClickAsync();
         await Dialog.GetByText("This already exists").WaitForAsync();
         await Dialog.Last.GetByRole(AriaRole.Button, new() { Name = "Cancel" }).ClickAsync();
         await Dialog.First.GetByRole(AriaRole.Button, new() { Name = "Cancel" }).ClickAsync();
@@ -126,7 +129,7 @@ public sealed class UsersTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task Grants_beyond_the_quota_for_inline_policies_become_managed_policies()
+    public async Task Grants_beyond_the_quota_for_inline_policies_become_managed_policies_that_go_with_the_user()
     {
         string[] buckets = [Bucket + "-1", Bucket + "-2", Bucket + "-3"];
         foreach (var bucket in buckets)
@@ -147,6 +150,57 @@ public sealed class UsersTests(ConsoleFixture bed) : ConsoleTest(bed)
         }
 
         await Page.GetByRole(AriaRole.Link, new() { Name = $"{Name}-change-{buckets[^1]}" }).WaitForAsync();
+
+        await DeleteUserAsync();
+        await Page.EvaluateAsync("location.hash = '#/users/policies'");
+        await Page.GetByLabel("Find policies").FillAsync(Name);
+        await Page.GetByText("Nothing found").WaitForAsync();
+    }
+
+    [Fact]
+    public async Task A_deleted_user_is_removed_from_a_bucket_policy()
+    {
+        await SignInAsync("#/users/");
+        await Button("New user").First.ClickAsync();
+        await Dialog.GetByLabel("Name").FillAsync(Name);
+        await Button("Create user").ClickAsync();
+        await ReadKeyAsync();
+        var arn = await Page.GetByText($":user/{Name}").InnerTextAsync();
+        var account = arn.Split(':')[4];
+        await S3.PutBucketPolicyAsync(
+            Bucket,
+            $$"""{"Version":"2012-10-17","Statement":[{{Allow("Gone", arn)}},{{Allow("Kept", account)}}]}""",
+            Token
+        );
+        await DeleteUserAsync();
+
+        await Page.EvaluateAsync("bucket => { location.hash = `#/buckets/${bucket}/access`; }", Bucket);
+        await Page.GetByText("in statement Gone").WaitForAsync();
+        await Button("Remove deleted principals: Policy").ClickAsync();
+        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
+        await Dialog.WaitForAsync(new() { State = WaitForSelectorState.Hidden });
+
+        var saved = (await S3.GetBucketPolicyAsync(Bucket, Token)).Policy;
+        saved.ShouldContain("Kept");
+        saved.ShouldNotContain("Gone");
+
+        string Allow(string id, string principal) =>
+            $$"""{"Sid":"{{id}}","Effect":"Allow","Principal":{"AWS":"{{principal}}"},"Action":"s3:GetObject","Resource":"arn:aws:s3:::{{Bucket}}/*"}""";
+    }
+
+    [Fact]
+    public async Task The_owner_of_a_second_account_is_shown_by_name()
+    {
+        await SignInAsync("#/users/accounts");
+        await Button("New account").ClickAsync();
+        await Dialog.GetByLabel("Name").FillAsync(Name);
+        await Page.Keyboard.PressAsync("Enter");
+        var (key, secret) = await ReadKeyAsync();
+        await SignOutAsync();
+
+        await SignInAsync("#/buckets", key, secret);
+
+        (await Page.Locator(".account").InnerTextAsync()).ShouldContain(Name);
     }
 
     [Fact]
@@ -255,6 +309,11 @@ public sealed class UsersTests(ConsoleFixture bed) : ConsoleTest(bed)
         await Page.EvaluateAsync("location.hash = '#/users/'");
         await Page.GetByLabel("Find users").FillAsync(Name);
         await Page.GetByRole(AriaRole.Link, new() { Name = $"{Name} Disabled" }).ClickAsync();
+        await DeleteUserAsync();
+    }
+
+    private async Task DeleteUserAsync()
+    {
         await Button("Delete: Delete this user").ClickAsync();
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Delete" }).ClickAsync();
         await Page.GetByText($"{Name} deleted").WaitForAsync();

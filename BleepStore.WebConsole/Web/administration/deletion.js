@@ -2,6 +2,7 @@
 import { confirm } from '../lib/dialogs.js';
 import { h } from '../lib/dom.js';
 import { count } from '../lib/format.js';
+import { discardPolicy } from './granted-policies.js';
 
 async function plan({ admin }, kind, name) {
   const found = await admin('GET', '/console/identity-rights', { query: { kind, name, deletion: true } });
@@ -17,10 +18,11 @@ export async function askToDelete(context, { kind, name, title, text, around = r
     for (const { action, parameters } of (await plan(context, kind, name)).steps) {
       isStarted = true;
       await context.iam(action, parameters);
+      if (kind !== 'policy' && action.startsWith('Detach')) await discardPolicy(context.iam, parameters.PolicyArn);
     }
     return true;
   };
-  const warning = `${name} is named in ${count(mentions, 'bucket or trust policy', 'bucket or trust policies')}. Remove the name there too, or the policy cannot be saved again.`;
+  const warning = `${name} is named in ${count(mentions, 'bucket or trust policy', 'bucket or trust policies')}. Afterwards, select “Remove deleted principals” there, or the policy cannot be saved again.`;
   const isGone = await confirm(
     { title, text, action: 'Delete', send: () => around(run) },
     mentions > 0 && h('p', {}, warning),

@@ -1,11 +1,10 @@
 // A form that grants common permissions without requiring a policy document.
 import keyActions from '../generated/key-actions.js';
 import { h } from '../lib/dom.js';
-import { jsonText } from '../lib/edits.js';
 import { field, select } from '../lib/forms.js';
-import { text } from '../lib/xml.js';
 import { policyText } from '../panels/policies.js';
-import { documentIn, listed, saveInlinePolicy } from './iam.js';
+import { savePolicy } from './granted-policies.js';
+import { saveInlinePolicy } from './iam.js';
 
 const ALL = '*',
   ADMINISTRATOR = 'arn:aws:iam::aws:policy/AdministratorAccess';
@@ -17,19 +16,6 @@ const deeds = {
   read: [...keyActions.read.listing, ...keyActions.read.files, ...keyActions.read.bucket],
   change: [...keyActions.write.listing, ...keyActions.write.files, ...keyActions.write.bucket],
 };
-
-/** Returns the ARN of a managed policy with this document. An earlier grant may have left one with the name, which may have been edited. */
-async function savePolicy(iam, name, document) {
-  const existing = await listed(iam, 'ListPolicies', 'Policies', { Scope: 'Local' });
-  for (let number = 1; ; number++) {
-    const candidate = number === 1 ? name : `${name}-${number}`,
-      taken = existing.find(policy => text(policy, 'PolicyName').toLowerCase() === candidate.toLowerCase());
-    if (!taken) return text(await iam('CreatePolicy', { PolicyName: candidate, PolicyDocument: document }), 'Arn');
-    const arn = text(taken, 'Arn'),
-      version = await iam('GetPolicyVersion', { PolicyArn: arn, VersionId: text(taken, 'DefaultVersionId') });
-    if (documentIn(version, 'Document') === jsonText(document)) return arn;
-  }
-}
 
 /** Returns the form fields and a function that applies them to a user, group or role. `none` labels the option for no access. */
 export async function granting({ s3, session }, none) {

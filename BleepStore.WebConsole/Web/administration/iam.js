@@ -59,6 +59,11 @@ export function saveInlinePolicy(iam, kind, owner, name, seen, document) {
   return saveEdit({ seen, read, write, wanted: jsonText(document) });
 }
 
+/** Throws if a policy still has the placeholder of an example. */
+export function rejectPlaceholder(document) {
+  if (document.includes(':::BUCKET')) throw new Error('Replace BUCKET with the name of a bucket.');
+}
+
 const rights = new WeakMap();
 
 /** Tests for write access with an empty CreateUser request. IAM checks permissions before it validates parameters. */

@@ -7,13 +7,15 @@ import { date } from '../lib/format.js';
 import { say } from '../lib/notices.js';
 import { href } from '../lib/router.js';
 import { text } from '../lib/xml.js';
+import { findDeleted } from '../panels/deleted-principals.js';
 import { edit } from '../panels/editor.js';
 import { badge, entries, group, line, panels } from '../panels/panels.js';
-import { explainPolicy, identityExamples, policySummary, summaryLimits } from '../panels/policies.js';
+import { explainPolicy, identityExamples, policySummary, policyText, summaryLimits } from '../panels/policies.js';
 import { showSecret } from '../panels/secret.js';
 import { askToDelete } from './deletion.js';
 import { granting } from './grant.js';
-import { documentIn, kinds, listed, mayChange, saveInlinePolicy } from './iam.js';
+import { discardPolicy } from './granted-policies.js';
+import { documentIn, kinds, listed, mayChange, rejectPlaceholder, saveInlinePolicy } from './iam.js';
 import { policyCheck } from './policy-check.js';
 import { isExpired, isInDirectory, readIdentity, stateBadge, status } from './state.js';
 
@@ -232,7 +234,10 @@ const policies = ({ iam, s3, session, signal }, kind, name, may) =>
         examples: identityExamples(),
         check: explainPolicy,
         above: title,
-        send: value => saveInlinePolicy(iam, kind, name, title.querySelector('input').value, document, value),
+        send: value => {
+          rejectPlaceholder(value);
+          return saveInlinePolicy(iam, kind, name, title.querySelector('input').value, document, value);
+        },
       });
     };
     const grant = async () => {
@@ -241,6 +246,11 @@ const policies = ({ iam, s3, session, signal }, kind, name, may) =>
         { title: `Grant permissions to ${name}`, action: 'Grant', send: () => rights.give(iam, kind, name) },
         rights.element,
       );
+    };
+    const detach = async arn => {
+      await iam(`Detach${word}Policy`, { ...who, PolicyArn: arn });
+      await discardPolicy(iam, arn);
+      return true;
     };
     const attach = async () => {
       const arns = attached.map(p => text(p, 'PolicyArn')),
@@ -292,7 +302,7 @@ const policies = ({ iam, s3, session, signal }, kind, name, may) =>
                           title: `Detach ${text(p, 'PolicyName')} from ${name}?`,
                           text: 'What the policy allows or denies stops applying, also to you if you depend on it.',
                           action: 'Detach',
-                          send: () => done(iam(`Detach${word}Policy`, { ...who, PolicyArn: text(p, 'PolicyArn') })),
+                          send: () => detach(text(p, 'PolicyArn')),
                         }),
                     ],
                   ]
@@ -324,32 +334,35 @@ const policies = ({ iam, s3, session, signal }, kind, name, may) =>
     };
   });
 
+// A trust policy cannot be empty.
+const TRUST_NOBODY = policyText([{ Effect: 'Deny', Principal: { AWS: '*' }, Action: 'sts:AssumeRole' }]);
+
 const trust = ({ iam, signal }, name, may) =>
   line('Trust policy', signal, async () => {
     const read = async () => documentIn(await iam('GetRole', { RoleName: name }), 'AssumeRolePolicyDocument'),
-      document = await read();
+      document = await read(),
+      deleted = findDeleted(document);
+    const change = draft =>
+      edit({
+        title: `Trust policy for ${name}`,
+        label: 'Policy',
+        text: draft,
+        check: value => explainPolicy(value, { trust: true }),
+        send: value =>
+          saveEdit({
+            seen: document,
+            read,
+            write: () => iam('UpdateAssumeRolePolicy', { RoleName: name, PolicyDocument: value }),
+          }),
+      });
     return {
       more: [
-        policySummary(document, { trust: true }),
+        policySummary(document, { trust: true, warnings: deleted ? [deleted.warning] : [] }),
         summaryLimits('A caller may also need permission in its own policies.'),
       ],
       actions: [
-        may && [
-          'Change',
-          () =>
-            edit({
-              title: `Trust policy for ${name}`,
-              label: 'Policy',
-              text: document,
-              check: value => explainPolicy(value, { trust: true }),
-              send: value =>
-                saveEdit({
-                  seen: document,
-                  read,
-                  write: () => iam('UpdateAssumeRolePolicy', { RoleName: name, PolicyDocument: value }),
-                }),
-            }),
-        ],
+        may && ['Change', () => change(document)],
+        may && deleted && ['Remove deleted principals', () => change(deleted.rest ?? TRUST_NOBODY)],
       ],
     };
   });

@@ -14,7 +14,7 @@ import { explainPolicy, identityExamples, policySummary, policyText, summaryLimi
 import { askToDelete } from './deletion.js';
 import { granting } from './grant.js';
 import { keys, newKey } from './identity.js';
-import { documentIn, kinds, listed, NAME, pageOf } from './iam.js';
+import { documentIn, kinds, listed, NAME, pageOf, rejectPlaceholder } from './iam.js';
 import { stateBadge } from './state.js';
 import * as userSummary from './user-summary.js';
 
@@ -102,7 +102,7 @@ function create({ iam, session }, place, grid) {
       check: explainPolicy,
       above: field('Name', name),
       send: async value => {
-        if (value.includes(':::BUCKET')) throw new Error('Replace BUCKET with the name of a bucket.');
+        rejectPlaceholder(value);
         await iam('CreatePolicy', { PolicyName: name.value, PolicyDocument: value });
         say(`${name.value} created`);
         grid.reload();

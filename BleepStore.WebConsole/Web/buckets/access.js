@@ -5,6 +5,7 @@ import { jsonText } from '../lib/edits.js';
 import { check, field, input } from '../lib/forms.js';
 import { adminRequest } from '../lib/session.js';
 import { all, element, text } from '../lib/xml.js';
+import { findDeleted } from '../panels/deleted-principals.js';
 import { edit } from '../panels/editor.js';
 import { choices, linesOf } from '../panels/fields.js';
 import { badge, entries, line } from '../panels/panels.js';
@@ -101,6 +102,8 @@ export const policy = (place, account, changed) =>
       : [];
     const restriction = said?.isPublic && (await findRestriction(place));
     if (restriction) warnings.push(restriction);
+    const deleted = current && findDeleted(current);
+    if (deleted) warnings.push(deleted.warning);
     const after = isDone => {
       if (isDone) changed();
       return isDone;
@@ -148,6 +151,7 @@ export const policy = (place, account, changed) =>
       actions: [
         may && [current ? 'Change' : 'Create', () => change(current)],
         may && anonymousForm && ['Limit to anonymous requests', () => change(anonymousForm)],
+        may && deleted && ['Remove deleted principals', () => (deleted.rest ? change(deleted.rest) : remove())],
       ],
       others: current && place.may('DeleteBucketPolicy') ? [['Remove', 'trash', remove, 'danger']] : [],
     };

@@ -53,7 +53,7 @@ export function explain(error) {
 
   const [deleted] = /\bA(?:ID|RO)A[A-Z0-9]+/.exec(`${error.message} ${error.detail?.('Detail')}`) ?? [];
   if (deleted && error.message.startsWith('Invalid principal'))
-    return `The policy names a user or role that was deleted, which it shows as ${deleted}. Edit the policy, and remove that principal or its statement.`;
+    return `The policy names a user or role that was deleted, which it shows as ${deleted}. Select “Remove deleted principals” on the bucket’s Access tab or the role’s page.`;
 
   // The server names the policy or setting that denied a request, if the caller may know it.
   if (error.code === 'AccessDenied' && error.message && !/^Access ?Denied\.?$/i.test(error.message))

@@ -103,6 +103,13 @@ const isExpiring = keys => Date.parse(keys.until) - clock.now() < RENEWAL_MARGIN
 const isSignedOut = keys => (keys.lastSignOut ?? '') !== lastSignOut();
 const isForThisConsole = keys => !!keys?.features && keys.endpoint === endpoint && !isSignedOut(keys);
 
+/** Resolves to the name of the account that a key owns, or to undefined if the key may not read it. */
+const accountName = key =>
+  action(key, 'iam', 'GetUser').then(
+    xml => text(xml, 'UserName'),
+    () => undefined,
+  );
+
 /** Dispatches 'renewed' when it gets new credentials, and 'signed-out' when another tab signs out or the server ends the session. */
 export class Session extends EventTarget {
   #settings;
@@ -137,10 +144,11 @@ export class Session extends EventTarget {
     ]);
     // Those who manage users find their own keys on that page.
     const ownKeys = !identities && (await succeeds(action(longTermKey, 'iam', 'ListAccessKeys', { MaxItems: 1 })));
+    const name = arn.endsWith(':root') && !server ? await accountName(longTermKey) : undefined;
     const features = [server && 'server', identities && 'identities', ownKeys && 'keys', ...role].filter(Boolean);
     return new Session(
       settings,
-      { ...keys, accessKey: id, arn, account: text(identity, 'Account'), features },
+      { ...keys, accessKey: id, arn, name, account: text(identity, 'Account'), features },
       longTermKey,
     );
   }
@@ -271,7 +279,7 @@ export class Session extends EventTarget {
     return Math.floor((Date.parse(this.#keys.until) - clock.now()) / 1000);
   }
 
-  /** The user name, or the access key for an account root. */
+  /** The name of the user or account, or the access key for the server's root. */
   get name() {
     return this.#keys.name ?? (this.arn.endsWith(':root') ? this.accessKey : this.arn.split('/').pop());
   }
