@@ -47,8 +47,8 @@ export const update = (place, name, change, edit = { textOf: () => '' }) =>
       const document = change(current),
         minimum = current?.headers[MINIMUM_SIZE],
         request = { bucket: place.bucket, query: { [name]: '' } };
-      if (document === undefined) return place.s3.send('DELETE', request);
-      return place.s3.send('PUT', { ...request, headers: minimum && { [MINIMUM_SIZE]: minimum }, body: `${document}` });
+      if (document === undefined) return place.s3.write('DELETE', request);
+      return place.s3.write('PUT', { ...request, headers: minimum && { [MINIMUM_SIZE]: minimum }, body: `${document}` });
     },
   });
 

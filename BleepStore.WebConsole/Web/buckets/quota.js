@@ -14,8 +14,8 @@ const unitOf = size => (size ? UNITS.findLastIndex((_, power) => size % 1024 ** 
 
 const textOf = limits =>
   pairsText([
-    ['Maximum bytes', limits.max_bytes],
-    ['Maximum number of files', limits.max_objects],
+    ['Maximum bytes', limits.max_bytes ?? undefined],
+    ['Maximum number of files', limits.max_objects ?? undefined],
   ]);
 
 function change({ admin }, bucket, seen, read) {
@@ -40,7 +40,8 @@ function change({ admin }, bucket, seen, read) {
   };
   const send = () => {
     const body = { max_bytes: limit(size, 1024 ** Number(unit.value)), max_objects: limit(objects, 1) };
-    return saveEdit({ seen, read, textOf, write: () => admin('PUT', `/admin/buckets/${bucket}/quota`, { body }) });
+    const write = () => admin('PUT', `/admin/buckets/${bucket}/quota`, { body });
+    return saveEdit({ seen, read, textOf, write, wanted: textOf(body) });
   };
   return ask(
     {

@@ -30,6 +30,7 @@ const words = {
     'The signature does not match. Either the secret key is incorrect, or a proxy changed the Host header or the path.',
   SlowDown: 'The server is busy. Try again in a moment.',
   ServiceUnavailable: 'The server is temporarily unavailable. Try again in a moment.',
+  Unanswered: 'Cannot reach the server. It may have made the change before the connection was lost.',
   Unreachable: 'Cannot reach the server. Check your connection and that the server is running.',
 };
 

@@ -116,7 +116,8 @@ export function uncheckedRequest({ method, url, headers, body, progress, signal,
         );
       }
     };
-    xhr.onerror = () => reject(new RequestError(0, 'Unreachable', `Cannot reach ${new URL(url).origin}.`));
+    const lossCode = ['PUT', 'DELETE'].includes(method) ? 'Unanswered' : 'Unreachable';
+    xhr.onerror = () => reject(new RequestError(0, lossCode, `Cannot reach ${new URL(url).origin}.`));
     xhr.onabort = () => reject(new DOMException('Cancelled', 'AbortError'));
     signal?.addEventListener('abort', stop);
     xhr.send(body ?? null);

@@ -53,6 +53,11 @@ export class S3 {
     return withRetries(() => this.send('GET', options), { tries: 3, signal: options.signal });
   }
 
+  /** Replaces or deletes a setting. That is safe to repeat, so it retries transient errors, such as a lost response. */
+  write(method, options) {
+    return withRetries(() => this.send(method, options), { tries: 3 });
+  }
+
   async listBuckets(signal) {
     const buckets = [];
     for (let token; ;) {
@@ -299,7 +304,7 @@ export class S3 {
       'TagSet',
       tags.map(([k, v]) => element('Tag', [element('Key', k), element('Value', v)])),
     );
-    return this.send('PUT', {
+    return this.write('PUT', {
       bucket,
       key,
       query: { tagging: '', versionId: version },
@@ -308,7 +313,7 @@ export class S3 {
   }
 
   putLegalHold(bucket, key, version, isHeld) {
-    return this.send('PUT', {
+    return this.write('PUT', {
       bucket,
       key,
       query: { 'legal-hold': '', versionId: version },
@@ -318,7 +323,7 @@ export class S3 {
 
   putRetention(bucket, key, version, mode, until, bypass) {
     const body = `${element('Retention', mode ? [element('Mode', mode), element('RetainUntilDate', until.toISOString())] : '')}`;
-    return this.send('PUT', {
+    return this.write('PUT', {
       bucket,
       key,
       query: { retention: '', versionId: version },

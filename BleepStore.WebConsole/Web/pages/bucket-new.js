@@ -3,7 +3,7 @@ import { createKey, keyFields, requireFreeName, showKey } from '../buckets/key.j
 import { h } from '../lib/dom.js';
 import { explain } from '../lib/errors.js';
 import { check, field, form, input, select } from '../lib/forms.js';
-import { RequestError } from '../lib/http.js';
+import { isTransient, RequestError, withRetries } from '../lib/http.js';
 import { fail } from '../lib/notices.js';
 import { heading } from '../lib/page.js';
 import { href } from '../lib/router.js';
@@ -22,13 +22,31 @@ const bucketName = text =>
     .replace(/[^a-z0-9.]+/g, '-')
     .replace(/^-/, '');
 
-async function create({ s3, settings }, { name, versions, lock, ownership, encryption }) {
-  // CreateBucket can succeed for a bucket that the caller already owns. Check first to avoid overwriting its settings.
-  const isThere = await s3.send('HEAD', { bucket: name }).then(
-    () => true,
-    () => false,
-  );
-  if (isThere) throw new RequestError(409, 'BucketAlreadyOwnedByYou');
+/** CreateBucket can succeed for a bucket that the caller already owns, whose settings the form would then overwrite. */
+async function requireNewName(s3, bucket) {
+  try {
+    await s3.send('HEAD', { bucket });
+  } catch (e) {
+    if (isTransient(e)) throw e;
+    return;
+  }
+  throw new RequestError(409, 'BucketAlreadyOwnedByYou');
+}
+
+/** `unanswered` holds the form's requests that got no response. A bucket that one of them created still needs its settings. */
+async function createOnce(s3, request, unanswered) {
+  const id = JSON.stringify(request);
+  const isRepeat = unanswered.has(id);
+  if (!isRepeat) await requireNewName(s3, request.bucket);
+  try {
+    await s3.send('PUT', request);
+  } catch (e) {
+    if (isTransient(e)) unanswered.add(id);
+    if (!isRepeat || e.code !== 'BucketAlreadyOwnedByYou') throw e;
+  }
+}
+
+async function create({ s3, settings }, unanswered, { name, versions, lock, ownership, encryption }) {
   const headers = {
     ...(lock && { 'x-amz-bucket-object-lock-enabled': 'true' }),
     ...(ownership && { 'x-amz-object-ownership': ownership }),
@@ -37,7 +55,7 @@ async function create({ s3, settings }, { name, versions, lock, ownership, encry
     settings.region === CLASSIC
       ? undefined
       : `${element('CreateBucketConfiguration', [element('LocationConstraint', settings.region)])}`;
-  await s3.send('PUT', { bucket: name, headers, body: region });
+  await withRetries(() => createOnce(s3, { bucket: name, headers, body: region }, unanswered), { tries: 3 });
   const rest = [
     versions && !lock && ['versioning', element('VersioningConfiguration', [element('Status', 'Enabled')])],
     encryption && [
@@ -50,7 +68,7 @@ async function create({ s3, settings }, { name, versions, lock, ownership, encry
   for (const [what, document] of rest) {
     // The bucket already exists at this point, so report a failed setting and continue.
     try {
-      await s3.send('PUT', { bucket: name, query: { [what]: '' }, body: `${document}` });
+      await s3.write('PUT', { bucket: name, query: { [what]: '' }, body: `${document}` });
     } catch (e) {
       fail(`${name} was created without ${what}: ${explain(e)}`);
     }
@@ -106,6 +124,7 @@ export const page = {
       '',
     );
     const key = context.session.has('identities') && keyFields(true);
+    const unanswered = new Set();
     return [
       top,
       h(
@@ -120,7 +139,7 @@ export const page = {
             send: async () => {
               const choice = key && key.read();
               await requireFreeName(context, choice?.name);
-              await create(context, {
+              await create(context, unanswered, {
                 name: name.value,
                 versions: versions.checked,
                 lock: lock.checked,
