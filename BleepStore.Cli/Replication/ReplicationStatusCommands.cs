@@ -259,6 +259,11 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
             .FirstOrDefault(bucket => bucket.All(status => status.IsDisabled))
             ?.Key;
 
+    private static string DescribeDiffering(DestinationStatus status) =>
+        DescribeCount(status.Differing, "key", isComplete: !status.IsSurveying && !status.HasMoreDiffering)
+        + (status.IsSurveying ? " (still counting)" : "")
+        + (status.Differing > 0 ? "; see 'replication differences'" : "");
+
     private static string Format(View view)
     {
         var text = new StringBuilder(view.Destinations.Length == 0 ? "No bucket has replication rules." : "");
@@ -273,7 +278,7 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
             );
             Add(
                 "Recovery point",
-                status.RecoveryPoint is { } point
+                status is { IsDisabled: false, RecoveryPoint: { } point }
                     ? string.Create(
                         CultureInfo.InvariantCulture,
                         $"{point:u} ({Math.Max(0, (view.Time - point).TotalSeconds):N0} s ago)"
@@ -290,12 +295,7 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
             Array.ForEach(status.Failures, failure =>
                 Add("", $"{failure.Key} (version {failure.VersionId}): {failure.Reason}")
             );
-            Add(
-                "Differing",
-                DescribeCount(status.Differing, "key", isComplete: !status.IsSurveying && !status.HasMoreDiffering)
-                    + (status.IsSurveying ? " (still counting)" : "")
-                    + (status.Differing > 0 ? "; see 'replication differences'" : "")
-            );
+            Add("Differing", status.IsDisabled ? "unknown" : DescribeDiffering(status));
             Array.ForEach(status.DifferingReasons, entry =>
                 Add("", $"{Plural.Count(entry.Count, "key")}, such as {entry.Key}: {entry.Reason}")
             );

@@ -145,6 +145,7 @@ public sealed class OperatorMistakeTests
 
         (await source.RunAsync(0, "status")).ShouldContain("bleepstore replication backfill");
         (await source.RunAsync(1, "status", "--wait")).ShouldContain("its rules are disabled");
+        (await source.RunAsync(0, "status")).ShouldMatch("(?s)Recovery point +unknown.*Differing +unknown");
         (await RunStatusAsync(source)).ShouldContain("Replication 1 destination disabled");
 
         await source.PutRulesAsync(disabled, Rule("other", priority: 2));
