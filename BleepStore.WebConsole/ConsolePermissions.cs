@@ -54,6 +54,7 @@ internal sealed class ConsolePermissions(
         nameof(PutObjectRetention),
         nameof(PutObjectLegalHold),
         nameof(PutObjectTagging),
+        nameof(RestoreObject),
     ];
 
     private static readonly S3Query AnyVersion = new([

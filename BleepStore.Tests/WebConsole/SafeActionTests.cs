@@ -229,6 +229,24 @@ public sealed class SafeActionTests(ConsoleFixture fixture) : ConsoleTest(fixtur
 
         await Dialog.GetByText("this version may be protected").WaitForAsync();
         (await rights.TextAsync()).ShouldNotContain("PutObjectRetention");
+        (await rights.TextAsync()).ShouldNotContain("RestoreObject");
+    }
+
+    [Fact]
+    public async Task A_user_who_cannot_read_a_file_gets_no_link_to_it()
+    {
+        await PutAsync("a.txt");
+        await S3.PutBucketPolicyAsync(
+            Bucket,
+            $$"""{"Statement":[{"Effect":"Deny","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::{{Bucket}}/a.txt"}]}""",
+            Token
+        );
+        await SignInAsync($"#/buckets/{Bucket}/objects/", ConsoleFixture.Reader, ConsoleFixture.ReaderSecret);
+
+        await ChooseAsync("a.txt", "Share");
+
+        await Page.GetByText("Access denied").WaitForAsync();
+        (await Dialog.CountAsync()).ShouldBe(0);
     }
 
     [Fact]

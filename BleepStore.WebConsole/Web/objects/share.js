@@ -16,8 +16,7 @@ const SESSION = 'session',
   SNIFFED_BYTES = 65_536;
 
 /** Returns the content type with a charset if the file is UTF-8 text that names none. Browsers would show it as Windows-1252. */
-async function findUtf8Type(s3, bucket, { key, version }) {
-  const { 'content-type': type } = await s3.head(bucket, key, version);
+async function findUtf8Type(s3, bucket, { key, version }, type) {
   if (!/^text\/(plain|csv|markdown)$/i.test(type)) return undefined;
   const headers = { range: `bytes=0-${SNIFFED_BYTES - 1}` };
   const { text } = await s3.send('GET', { bucket, key, query: { versionId: version }, headers, asText: true });
@@ -37,7 +36,10 @@ function lifetimeChoices({ hasLongTermKey, isFederated, secondsLeft }) {
 export const share = attempt(async ({ s3, session, bucket }, item) => {
   // Renew an expiring session before its remaining time is offered.
   await session.keys();
-  const type = await findUtf8Type(s3, bucket, item).catch(() => undefined);
+
+  // A link has the permissions of the user who signs it, so it is useless if this request fails.
+  const stored = await s3.head(bucket, item.key, item.version);
+  const type = await findUtf8Type(s3, bucket, item, stored['content-type']).catch(() => undefined);
   const name = item.key.split('/').pop(),
     link = input({ readonly: true, class: 'code' }),
     until = h('p', { class: 'hint', 'aria-live': 'polite' });
