@@ -11,7 +11,12 @@ const dates = new Intl.DateTimeFormat(languages, {
 });
 const moments = new Intl.DateTimeFormat(languages, { dateStyle: 'medium', timeStyle: 'long' });
 const utcDays = new Intl.DateTimeFormat(languages, { dateStyle: 'medium', timeZone: 'UTC' });
-const days = new Intl.DateTimeFormat(languages, { dateStyle: 'medium' });
+const days = new Intl.DateTimeFormat(languages, {
+  year: 'numeric',
+  month: 'short',
+  day: 'numeric',
+  timeZoneName: 'short',
+});
 const numbers = new Intl.NumberFormat(languages);
 
 export const number = n => numbers.format(n);
@@ -25,6 +30,8 @@ export function bytes(n) {
 
 /** Formats a time with its time zone. */
 export const date = value => (value ? dates.format(new Date(value)) : '');
+
+/** Formats a day with its time zone. */
 export const day = value => (value ? days.format(new Date(value)) : '');
 
 /** Formats a date that S3 defines as midnight UTC, such as that of a lifecycle rule. */
