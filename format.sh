@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Formats C# with CSharpier and the console with Prettier, and checks the console with ESLint.
+# Formats C# with CSharpier and the console with Prettier, and checks the console with ESLint and TypeScript.
 #   ./format.sh [FILE...]            Format the files. The default is every file.
 #   ./format.sh --check [FILE...]    Change nothing, and fail if a file is not formatted.
 # Paths are relative to the repository's root. Files of other kinds are ignored.
@@ -32,7 +32,7 @@ fi
 [[ ${#pages[@]} -gt 0 ]] || exit 0
 tools=BleepStore.Tests/WebConsole/lint
 if ! command -v npm > /dev/null; then
-    echo "The console was not checked: Prettier and ESLint need Node.js 26."
+    echo "The console was not checked: Prettier, ESLint and TypeScript need Node.js 26."
     [[ ${CI:-} != true ]]
     exit
 fi
@@ -40,4 +40,8 @@ fi
 # npm writes this file last, so the installation is current if the file is newer than the lock file.
 [[ $tools/node_modules/.package-lock.json -nt $tools/package-lock.json ]] || npm ci --prefix "$tools" --ignore-scripts --loglevel=error > /dev/null
 "$tools/node_modules/.bin/prettier" "$prettier_option" --log-level warn "${pages[@]}"
-[[ ${#scripts[@]} == 0 ]] || "$tools/node_modules/.bin/eslint" --config "$tools/eslint.config.js" --max-warnings 0 "${scripts[@]}"
+[[ ${#scripts[@]} -gt 0 ]] || exit 0
+"$tools/node_modules/.bin/eslint" --config "$tools/eslint.config.js" --max-warnings 0 "${scripts[@]}"
+
+# A change to one script can break the scripts that import it, so this checks all of them.
+"$tools/node_modules/.bin/tsc" --project "$tools"

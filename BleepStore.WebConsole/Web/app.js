@@ -33,7 +33,7 @@ const all = (await Promise.all(settings.pages.map(path => import(`./${path}`))))
 // Stop the browser from navigating to a file that is dropped outside a drop target.
 for (const type of ['dragover', 'drop'])
   addEventListener(type, e => {
-    if (e.dataTransfer?.types.includes('Files')) e.preventDefault();
+    if (e instanceof DragEvent && e.dataTransfer?.types.includes('Files')) e.preventDefault();
   });
 
 open(await signIn(settings));

@@ -22,7 +22,7 @@ async function listFailingChecks() {
   const { checks = {} } = await (await fetch('health', { signal: AbortSignal.timeout(TIMEOUT) })).json();
   return Object.entries(checks)
     .filter(([, check]) => check.status !== 'ok')
-    .map(([name, check]) => ({ text: check.message ?? `The ${name} check is failing.` }));
+    .map(([name, check]) => ({ isWarning: false, text: check.message ?? `The ${name} check is failing.` }));
 }
 
 // A signature cannot be verified while the database is down, but the health checks need none.

@@ -64,18 +64,20 @@ const finding = f =>
  * @param finished  called when a run that this page has seen running or has started ends
  * @param start  handles the start button; resolves to a truthy value if the job started
  */
-export function job({
-  title,
-  text,
-  action = 'Start',
-  read,
-  start,
-  stop,
-  ended = () => undefined,
-  finished,
-  session,
-  signal,
-}) {
+export function job(
+  /** @type {Options} */ {
+    title,
+    text,
+    action = 'Start',
+    read,
+    start,
+    stop,
+    ended = () => undefined,
+    finished,
+    session,
+    signal,
+  },
+) {
   const name = h('h3', {}, title),
     bar = h('progress', { 'aria-label': title, max: 1 }),
     state = h('p', { role: 'status' }),

@@ -26,7 +26,7 @@ export async function live(load, render, signal, intervalMs = 3000) {
 
   function show(value) {
     const next = h('div', {}, render(value, refresh)),
-      focused = view.contains(document.activeElement) && document.activeElement.dataset.action;
+      focused = view.contains(document.activeElement) && document.activeElement.getAttribute('data-action');
     if (shown?.isEqualNode(next)) return;
     shown = next.cloneNode(true);
     fill(view, [...next.children]);

@@ -125,7 +125,7 @@ const differingKeys = status =>
 
 function totals(status, time) {
   const point = !status.is_disabled && status.recovery_point && new Date(status.recovery_point),
-    lag = point && (new Date(time) - point) / 1000;
+    lag = point && (Date.parse(time) - +point) / 1000;
   const notes = [
     (status.is_counted || status.pending > 0) && bytes(status.pending_bytes),
     status.rechecks > 0 && count(status.rechecks, 'recheck'),

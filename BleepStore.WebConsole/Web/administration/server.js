@@ -175,7 +175,7 @@ export async function backups({ admin, session, signal }) {
         session,
         title: 'Back up now',
         // The schedule's row shows the time of the last backup.
-        finished: () => document.querySelectorAll('main .line').forEach(row => row.draw?.()),
+        finished: () => document.querySelectorAll('main .line').forEach((/** @type {any} */ row) => row.draw?.()),
         text: 'Creates a point-in-time snapshot of the store. Later backups copy only new data.',
         signal,
         start: session.has('server') ? start : startConfigured,

@@ -5,7 +5,7 @@ import { clock } from '../lib/sign.js';
 import { all, text } from '../lib/xml.js';
 import { badge, line } from '../panels/panels.js';
 
-export const isExpired = key => Date.parse(text(key, 'Expiration')) <= clock.now();
+export const isExpired = key => Date.parse(text(key, 'Expiration')) <= +clock.now();
 
 export const isInDirectory = identity => !!text(identity, 'DirectoryName');
 

@@ -21,7 +21,7 @@ export const hidden = () =>
   );
 
 /** Reads a bucket configuration. Returns undefined if it is not set. */
-export async function read({ s3, bucket, signal }, name) {
+export async function read(/** @type {Options} */ { s3, bucket, signal }, name) {
   try {
     return await s3.read({ bucket, query: { [name]: '' }, signal });
   } catch (e) {
@@ -37,7 +37,7 @@ const MINIMUM_SIZE = 'x-amz-transition-default-minimum-object-size';
 
 /**
  * Writes the configuration that `change` makes of the current one, or deletes it if the result is undefined.
- * @param edit  { seen, textOf, wanted }, as for `saveEdit`. Omit it if the change replaces nothing
+ * @param {Options} edit  Has `seen`, `textOf` and `wanted`, as for `saveEdit`. Omit it if the change replaces nothing
  */
 export const update = (place, name, change, edit = { textOf: () => '' }) =>
   saveEdit({
@@ -48,7 +48,11 @@ export const update = (place, name, change, edit = { textOf: () => '' }) =>
         minimum = current?.headers[MINIMUM_SIZE],
         request = { bucket: place.bucket, query: { [name]: '' } };
       if (document === undefined) return place.s3.write('DELETE', request);
-      return place.s3.write('PUT', { ...request, headers: minimum && { [MINIMUM_SIZE]: minimum }, body: `${document}` });
+      return place.s3.write('PUT', {
+        ...request,
+        headers: minimum && { [MINIMUM_SIZE]: minimum },
+        body: `${document}`,
+      });
     },
   });
 
@@ -84,7 +88,11 @@ export const ruleSaver =
     return update(place, name, change, { seen, textOf: ruleText, wanted: make ? undefined : '' });
   };
 
-/** Returns a menu item that opens the XML editor. `empty` is the template for a new configuration. `accepts` can resolve to false to keep editing. */
+/**
+ * Returns a menu item that opens the XML editor. `empty` is the template for a new configuration.
+ * @param {(text: string) => any} accepts  Can resolve to false to keep editing
+ * @returns {[string, string, () => Promise<any>]}
+ */
 export const wholeDocument = (place, name, seen, empty, title, accepts = () => true) => [
   'Edit XML',
   'text',

@@ -12,7 +12,10 @@ export const credentials = (
 export AWS_SECRET_ACCESS_KEY=${shell(secret)}
 unset AWS_SESSION_TOKEN`;
 
-/** Each entry is [name, installation hint, ({ endpoint, region, bucket, prefix }) => code]. The prefix may be empty. */
+/**
+ * Each entry is [name, installation hint, ({ endpoint, region, bucket, prefix }) => code]. The prefix may be empty.
+ * @type {[string, string, Function][]}
+ */
 export const clients = [
   [
     'AWS CLI',

@@ -18,7 +18,7 @@ addEventListener('keydown', e => {
  * Opens a dialog and returns a function that closes it. Aborting `signal` also closes it.
  * `look` is '' (centered) or 'sheet' (side panel). `tools` go in the header.
  */
-export function open({ title, look = '', closed, tools, signal }, ...children) {
+export function open(/** @type {Options} */ { title, look = '', closed, tools, signal }, ...children) {
   const heading = h('h2', { id: `dialog-title-${++last}`, tabindex: '-1' }, visible(title));
   const dismiss = () => {
     if (!isSending(dialog)) dialog.close();
@@ -64,7 +64,7 @@ export function closeDialogs() {
 }
 
 /** Opens a form dialog that displays errors thrown by `send`. Resolves to the result of `send`, or undefined if dismissed. It stays open if that result is false. */
-export function ask({ title, text, action, look, signal, send = () => true }, ...children) {
+export function ask(/** @type {Options} */ { title, text, action, look, signal, send = () => true }, ...children) {
   return new Promise(resolve => {
     let answer;
     const submit = async () => {
@@ -81,7 +81,7 @@ export function ask({ title, text, action, look, signal, send = () => true }, ..
 }
 
 /** Prompts for a single text value. `note` is an element to show below the field. */
-export function askText({ label, hint, note, value = '', send, ...options }, attributes = {}) {
+export function askText(/** @type {Options} */ { label, hint, note, value = '', send, ...options }, attributes = {}) {
   const control = input({ required: true, autofocus: true, value, ...attributes });
   return ask(
     { ...options, send: async () => (await send?.(control.value)) ?? control.value },
@@ -91,7 +91,7 @@ export function askText({ label, hint, note, value = '', send, ...options }, att
 }
 
 /** Confirms an irreversible action. If `typed` is set, the user must type that text. */
-export function confirm({ typed, ...options }, ...children) {
+export function confirm(/** @type {Options} */ { typed, ...options }, ...children) {
   if (!typed) return ask({ look: 'danger', ...options }, ...children);
   const control = input({ required: true, autofocus: true });
   control.addEventListener('input', () => control.setCustomValidity(control.value === typed ? '' : `Type ${typed}`));

@@ -72,7 +72,7 @@ export function icon(name) {
 }
 
 /** Creates a text button. `look` is 'main', 'danger' or empty. */
-export const button = (label, onclick, { icon: iconName, look = '', ...attributes } = {}) =>
+export const button = (label, onclick, /** @type {Options} */ { icon: iconName, look = '', ...attributes } = {}) =>
   h(
     'button',
     { type: 'button', class: `button ${look}`, onclick, ...attributes },

@@ -18,7 +18,9 @@ export const onConflict = (reload, signal) => conflicts.addEventListener('confli
  * @param write   async current setting => void
  * @param wanted  the text after the edit, if it is known. Someone else's identical change is no conflict
  */
-export async function saveEdit({ seen, read, textOf = setting => setting ?? '', write, wanted }) {
+export async function saveEdit(
+  /** @type {Options} */ { seen, read, textOf = setting => setting ?? '', write, wanted },
+) {
   // The question can stay open for a long time too, so read again after each answer.
   for (let accepted = textOf(seen); ;) {
     const current = await read(),

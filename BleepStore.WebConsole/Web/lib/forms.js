@@ -47,7 +47,7 @@ export const select = (options, value, attributes = {}) =>
  * It can be submitted again if `send` throws, which shows the error and keeps the user's input, or if `send` resolves to false.
  * While it is sending, it cannot be canceled. Afterward, it dispatches 'settled' with the error, if there is one.
  */
-export function form({ action, send, look = 'main', cancel }, ...children) {
+export function form(/** @type {Options} */ { action, send, look = 'main', cancel }, ...children) {
   const message = h('p', { class: 'fault', role: 'alert' }),
     submit = h('button', { class: `button ${look}` }, h('span', {}, action)),
     dismiss = cancel && button('Cancel', cancel);

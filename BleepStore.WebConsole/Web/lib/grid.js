@@ -20,7 +20,7 @@ export function detail({ details }, name, format) {
 /**
  * @param load      (token, signal) => { rows, next }; loads one page
  * @param columns   [{ title, look, sort, isDetail }]; `sort` returns an item's sort key
- * @param details   { batchSize, load }; `load` takes items and resolves to the `details` of each. Only visible rows get them, unless a sort needs all
+ * @param details   Has `batchSize` and `load`; `load` takes items and resolves to the `details` of each. Only visible rows get them, unless a sort needs all
  * @param row       (item, index, items) => { cells, look }; `look` is the row's CSS class
  * @param name      item => the row's accessible name
  * @param open      called with the item on Enter or double-click
@@ -115,7 +115,9 @@ export class Grid {
         isUp,
       } = this.#order,
       compare = (a, b) => (a < b ? -1 : a > b ? 1 : 0) * (isUp ? 1 : -1);
-    this.items.sort((a, b) => !!b.isFolder - !!a.isFolder || (a.isFolder ? 0 : compare(sort(a), sort(b))));
+    this.items.sort(
+      (a, b) => Number(!!b.isFolder) - Number(!!a.isFolder) || (a.isFolder ? 0 : compare(sort(a), sort(b))),
+    );
     this.#removeRows();
     this.#draw();
   }

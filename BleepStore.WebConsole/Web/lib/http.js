@@ -7,7 +7,9 @@ export class RequestError extends Error {
 
   constructor(status, code, message, xml) {
     super(message || code || `The server returned HTTP ${status}.`);
-    Object.assign(this, { name: 'RequestError', status, code });
+    this.name = 'RequestError';
+    this.status = status;
+    this.code = code;
     this.#xml = xml;
   }
 
@@ -85,7 +87,7 @@ export async function requireSuccess(response) {
 export const request = options => uncheckedRequest(options).catch(rethrow);
 
 /** Like `request`, but does not check the session after a rejection. */
-export function uncheckedRequest({ method, url, headers, body, progress, signal, asText }) {
+export function uncheckedRequest(/** @type {Options} */ { method, url, headers, body, progress, signal, asText }) {
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
     const xhr = new XMLHttpRequest();
@@ -154,7 +156,7 @@ export const pause = (milliseconds, signal) =>
   });
 
 /** Retries transient errors with exponential backoff. Calls `waits` before each delay. */
-export async function withRetries(send, { signal, tries = 6, waits } = {}) {
+export async function withRetries(send, /** @type {Options} */ { signal, tries = 6, waits } = {}) {
   for (let count = 1; ; count++) {
     try {
       return await send();

@@ -70,7 +70,7 @@ export async function copyValue(value, done) {
   topLayer().append(control);
   await copyText(control, done);
   control.remove();
-  focused?.focus();
+  if (focused instanceof HTMLElement) focused.focus();
 }
 
 /** Wraps an action so that its errors are shown as toasts. */

@@ -47,8 +47,8 @@ export async function startSignIn() {
 
 /**
  * Completes a sign-in if the provider has redirected to this page. Resolves to undefined otherwise.
+ * Resolves to { token, name, sessionName, roles, signOutUrl }
  * @param showWaiting  called before the code is exchanged, which can take seconds
- * @returns { token, name, sessionName, roles, signOutUrl }
  */
 export async function finishSignIn(showWaiting) {
   const response = new URLSearchParams(location.search);

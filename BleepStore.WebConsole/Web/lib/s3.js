@@ -34,7 +34,7 @@ export class S3 {
   }
 
   /** Sends a signed request. String bodies include a SHA-256 checksum. */
-  async send(method, { bucket, key, query, headers = {}, body, progress, signal, asText } = {}) {
+  async send(method, /** @type {Options} */ { bucket, key, query, headers = {}, body, progress, signal, asText } = {}) {
     const keys = await this.#session.keys();
     const checksum = typeof body === 'string' ? { 'x-amz-checksum-sha256': base64(sha256(body)) } : {};
     const { url, headers: all } = signed(keys, {
@@ -74,7 +74,7 @@ export class S3 {
   }
 
   /** Lists one page under a prefix, folders first. An empty delimiter lists recursively. */
-  async list(bucket, prefix, { token, delimiter = '/', signal, max } = {}) {
+  async list(bucket, prefix, /** @type {Options} */ { token, delimiter = '/', signal, max } = {}) {
     const query = {
       'list-type': 2,
       delimiter: delimiter || undefined,
@@ -107,7 +107,7 @@ export class S3 {
   }
 
   /** Lists one page of versions and delete markers, newest first within each key. */
-  async listVersions(bucket, prefix, { token, delimiter = '/', signal } = {}) {
+  async listVersions(bucket, prefix, /** @type {Options} */ { token, delimiter = '/', signal } = {}) {
     const query = {
       versions: '',
       delimiter: delimiter || undefined,
@@ -117,23 +117,24 @@ export class S3 {
       'version-id-marker': token?.version,
     };
     const { xml } = await this.read({ bucket, query, signal });
-    const rows = [...xml.documentElement.children].flatMap(n =>
-      n.tagName === 'CommonPrefixes'
-        ? [{ isFolder: true, key: decoded(text(n, 'Prefix')) }]
-        : n.tagName === 'Version' || n.tagName === 'DeleteMarker'
-          ? [
-              {
-                key: decoded(text(n, 'Key')),
-                size: +(text(n, 'Size') ?? 0),
-                modified: text(n, 'LastModified'),
-                version: text(n, 'VersionId'),
-                isLatest: text(n, 'IsLatest') === 'true',
-                isMarker: n.tagName === 'DeleteMarker',
-                etag: text(n, 'ETag'),
-                storageClass: text(n, 'StorageClass'),
-              },
-            ]
-          : [],
+    const rows = [...xml.documentElement.children].flatMap(
+      /** @returns {any[]} */ n =>
+        n.tagName === 'CommonPrefixes'
+          ? [{ isFolder: true, key: decoded(text(n, 'Prefix')) }]
+          : n.tagName === 'Version' || n.tagName === 'DeleteMarker'
+            ? [
+                {
+                  key: decoded(text(n, 'Key')),
+                  size: +(text(n, 'Size') ?? 0),
+                  modified: text(n, 'LastModified'),
+                  version: text(n, 'VersionId'),
+                  isLatest: text(n, 'IsLatest') === 'true',
+                  isMarker: n.tagName === 'DeleteMarker',
+                  etag: text(n, 'ETag'),
+                  storageClass: text(n, 'StorageClass'),
+                },
+              ]
+            : [],
     );
     const next = text(xml, 'NextKeyMarker');
     return {
@@ -143,7 +144,7 @@ export class S3 {
   }
 
   /** Yields the given files and the recursive contents of the given folders, one page at a time. */
-  async *listRecursively(bucket, entries, { versions = false, signal } = {}) {
+  async *listRecursively(bucket, entries, /** @type {Options} */ { versions = false, signal } = {}) {
     const single = entries.filter(e => !e.isFolder);
     if (single.length) yield single;
     for (const { key } of entries.filter(e => e.isFolder)) {
@@ -159,7 +160,7 @@ export class S3 {
   }
 
   /** Deletes objects or versions and returns the per-key errors. An object's `ifMatch` is the ETag that it must have. */
-  async remove(bucket, objects, { bypass, signal, tries } = {}) {
+  async remove(bucket, objects, /** @type {Options} */ { bypass, signal, tries } = {}) {
     const errors = [];
     for (let at = 0; at < objects.length; at += DELETE_BATCH_SIZE) {
       const batch = objects.slice(at, at + DELETE_BATCH_SIZE);
@@ -181,7 +182,7 @@ export class S3 {
     return errors;
   }
 
-  put(bucket, key, body, { type, ...options } = {}) {
+  put(bucket, key, body, /** @type {Options} */ { type, ...options } = {}) {
     return this.send('PUT', {
       bucket,
       key,
@@ -199,7 +200,7 @@ export class S3 {
     );
   }
 
-  async putPart(bucket, key, uploadId, partNumber, body, { progress, signal } = {}) {
+  async putPart(bucket, key, uploadId, partNumber, body, /** @type {Options} */ { progress, signal } = {}) {
     return (await this.send('PUT', { bucket, key, query: { partNumber, uploadId }, body, progress, signal })).headers
       .etag;
   }
@@ -333,7 +334,7 @@ export class S3 {
   }
 
   /** Creates a 15-minute presigned URL for the console's own use. `type` and `name` override the content type and file name. */
-  async link(bucket, key, { version, type, name } = {}) {
+  async link(bucket, key, /** @type {Options} */ { version, type, name } = {}) {
     return this.#link(await this.#session.keys(), bucket, key, { version, type, name, seconds: 900 });
   }
 

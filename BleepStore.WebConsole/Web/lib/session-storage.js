@@ -41,7 +41,8 @@ export function removeKeys() {
 /** Returns the stored credentials, unless the tab was closed. Browsers restore sessionStorage when they reopen a closed tab. */
 export function loadKeys() {
   const { leftAt, ...keys } = readKeys() ?? {};
-  const isReload = performance.getEntriesByType('navigation')[0]?.type === 'reload';
+  const [navigation] = /** @type {PerformanceNavigationTiming[]} */ (performance.getEntriesByType('navigation'));
+  const isReload = navigation?.type === 'reload';
   return !isReload && performance.timeOrigin - leftAt > LONGEST_ABSENCE ? undefined : keys;
 }
 

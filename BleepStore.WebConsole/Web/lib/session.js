@@ -51,7 +51,7 @@ const isRevoked = (keys, code) =>
   ['InvalidClientTokenId', 'ExpiredToken'].includes(code) || (!keys.token && code === 'SignatureDoesNotMatch');
 
 /** Calls the admin API and returns the parsed JSON. */
-export async function adminRequest(keys, method, path, { query, body, signal } = {}) {
+export async function adminRequest(keys, method, path, /** @type {Options} */ { query, body, signal } = {}) {
   const text = body === undefined ? undefined : typeof body === 'string' ? body : JSON.stringify(body);
   const headers = text === undefined ? {} : { 'content-type': 'application/json' };
   const send = signed(keys, { method, endpoint: home, path, query, body: text ?? '', headers });
@@ -99,7 +99,7 @@ const roleFeatures = keys =>
     () => [],
   );
 
-const isExpiring = keys => Date.parse(keys.until) - clock.now() < RENEWAL_MARGIN;
+const isExpiring = keys => Date.parse(keys.until) - +clock.now() < RENEWAL_MARGIN;
 const isSignedOut = keys => (keys.lastSignOut ?? '') !== lastSignOut();
 const isForThisConsole = keys => !!keys?.features && keys.endpoint === endpoint && !isSignedOut(keys);
 
@@ -121,7 +121,10 @@ export class Session extends EventTarget {
   #timer;
   #ended = new AbortController();
 
-  /** Prompts for the secret key; set by app.js. Resolves to a falsy value if the user cancels or the signal is aborted. */
+  /**
+   * Prompts for the secret key; set by app.js. Resolves to a falsy value if the user cancels or the signal is aborted.
+   * @type {(reason: string, send: Function, signal: AbortSignal) => Promise<any>}
+   */
   askSecret = async () => undefined;
 
   constructor(settings, keys, longTermKey) {
@@ -199,7 +202,7 @@ export class Session extends EventTarget {
   static restore(settings) {
     const keys = loadKeys();
     if (!isForThisConsole(keys)) return undefined;
-    const isOver = keys.isFederated ? isExpiring(keys) : Date.parse(keys.until) <= clock.now();
+    const isOver = keys.isFederated ? isExpiring(keys) : Date.parse(keys.until) <= +clock.now();
     return isOver ? undefined : new Session(settings, keys);
   }
 
@@ -276,7 +279,7 @@ export class Session extends EventTarget {
 
   /** The seconds until the temporary credentials expire. */
   get secondsLeft() {
-    return Math.floor((Date.parse(this.#keys.until) - clock.now()) / 1000);
+    return Math.floor((Date.parse(this.#keys.until) - +clock.now()) / 1000);
   }
 
   /** The name of the user or account, or the access key for the server's root. */
@@ -421,7 +424,7 @@ export class Session extends EventTarget {
     this.#keys = keys;
     storeKeys(keys);
     clearTimeout(this.#timer);
-    const left = Date.parse(keys.until) - clock.now();
+    const left = Date.parse(keys.until) - +clock.now();
 
     // Renew at half the remaining lifetime, which leaves time to retry during an outage.
     this.#timer = setTimeout(

@@ -103,7 +103,10 @@ function signature(secret, { stamp, parts }, canonical) {
 }
 
 /** Returns the URL and headers for a request signed with the Authorization header. */
-export function signed(keys, { method, endpoint, path = '/', query = {}, headers = {}, body, service }) {
+export function signed(
+  keys,
+  /** @type {Options} */ { method, endpoint, path = '/', query = {}, headers = {}, body, service },
+) {
   const scope = scopeOf(keys, service),
     search = queryOf(query),
     hash = typeof body === 'string' ? hex(sha256(body)) : 'UNSIGNED-PAYLOAD';
@@ -123,7 +126,7 @@ export function signed(keys, { method, endpoint, path = '/', query = {}, headers
 }
 
 /** Returns a presigned URL. */
-export function presigned(keys, { method = 'GET', endpoint, path, query = {}, seconds = 900 }) {
+export function presigned(keys, /** @type {Options} */ { method = 'GET', endpoint, path, query = {}, seconds = 900 }) {
   const scope = scopeOf(keys);
   const search = queryOf({
     ...query,

@@ -6,7 +6,7 @@ const unreachable = e => {
 };
 
 /** Opens a file's content as a stream. The browser decodes any Content-Encoding. */
-export async function openContent(s3, { bucket, key, version }, signal) {
+export async function openContent(s3, /** @type {Options} */ { bucket, key, version }, signal) {
   const response = await fetch(await s3.link(bucket, key, { version }), { signal, cache: 'no-store' }).catch(
     unreachable,
   );

@@ -20,14 +20,18 @@ export const metadataOf = headers => pick(headers, METADATA);
 
 /**
  * Copies an object with its metadata, tags, encryption, storage class and website redirect. Resolves to the ETag of the source that was copied.
- * @param source            { bucket, key, version }
- * @param target            { bucket, key }
- * @param options.isMove    The copy replaces the source, so within a bucket it also keeps the ACL, retention and legal hold.
- * @param options.grants    The ACL of the copy, as request headers.
- * @param options.isNew     Fails instead of overwriting an object. An identical object counts as the copy, because a response can be lost.
- * @param options.metadata  Replaces the content headers and user metadata.
+ * `source` is { bucket, key, version }, and `target` is { bucket, key }. The options are:
+ * - `isMove`: The copy replaces the source, so within a bucket it also keeps the ACL, retention and legal hold.
+ * - `grants`: The ACL of the copy, as request headers.
+ * - `isNew`: Fails instead of overwriting an object. An identical object counts as the copy, because a response can be lost.
+ * - `metadata`: Replaces the content headers and user metadata.
  */
-export async function copyObject(s3, source, target, { isMove, isNew, grants, metadata, signal } = {}) {
+export async function copyObject(
+  s3,
+  source,
+  target,
+  /** @type {Options} */ { isMove, isNew, grants, metadata, signal } = {},
+) {
   const current = await s3.head(source.bucket, source.key, source.version, signal).catch(e => {
     throw e.status === 400
       ? new Error('The console cannot copy a file that is encrypted with a customer-provided key (SSE-C).')

@@ -6,7 +6,7 @@ import { plan } from './plan.js';
 import { inLanes, runJob } from './runner.js';
 
 /** Yields pages of the versions under a prefix. A page has all versions of its keys. With `isExact`, the prefix is one key. */
-export async function* listHistories(s3, bucket, prefix, { isExact = false, signal } = {}) {
+export async function* listHistories(s3, bucket, prefix, /** @type {Options} */ { isExact = false, signal } = {}) {
   let rows = [],
     token;
   do {

@@ -3,7 +3,7 @@ import { ask, confirm, open } from '../lib/dialogs.js';
 import { button, fill, h, icon, menu, tool } from '../lib/dom.js';
 import { onConflict, pairsText, saveEdit } from '../lib/edits.js';
 import { explain, isAbort } from '../lib/errors.js';
-import { bytes, date, number, visible } from '../lib/format.js';
+import { bytes, count, date, visible } from '../lib/format.js';
 import { check, field, input, select } from '../lib/forms.js';
 import { attempt, say } from '../lib/notices.js';
 import { clock } from '../lib/sign.js';
@@ -17,8 +17,8 @@ import { acceptsOverwrite, versionList } from './versions.js';
 
 /**
  * Opens the details panel. Returns `close`, and `drawSteps`, which must be called when the list has changed.
- * @param place       { s3, session, bucket, prefix, versioning, isVersioned, checkVersioning, hasLock, may, changed }
- * @param navigation  { neighbor, replace, push, closed }. `neighbor` returns the listed file at an offset from this one.
+ * @param place       Has { s3, session, bucket, prefix, versioning, isVersioned, checkVersioning, hasLock, may, changed }
+ * @param navigation  Has { neighbor, replace, push, closed }. `neighbor` returns the listed file at an offset from this one.
  *                    `replace` shows another file instead of this one, and `push` shows another file until its panel is closed
  */
 export function openFile(place, item, { neighbor, replace, push, closed }) {
@@ -134,7 +134,7 @@ const properties = (item, headers, bucket, publicUrl) =>
     'Properties',
     true,
     facts([
-      ['Size', `${bytes(item.size)} (${number(item.size)} bytes)`],
+      ['Size', `${bytes(item.size)} (${count(item.size, 'byte')})`],
       ['Modified', date(item.modified)],
       ['Type', headers['content-type']],
       ['Address', visible(`s3://${bucket}/${item.key}`)],
@@ -350,7 +350,7 @@ function protection({ s3, bucket, may }, item, headers, reload) {
 
   // The server omits the headers that the user may not read.
   const isKnown = may('GetObjectRetention') && may('GetObjectLegalHold'),
-    isLocked = isHeld || Date.parse(until) > clock.now();
+    isLocked = isHeld || Date.parse(until) > +clock.now();
   return section(
     'Protection',
     true,

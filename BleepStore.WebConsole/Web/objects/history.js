@@ -17,7 +17,7 @@ const endOfSecond = time => time.toISOString().replace('.000Z', '.9999999Z');
 
 /** Asks for a time in the browser's time zone. Resolves to a Date in whole seconds, or undefined. */
 export function askTime(previous) {
-  const shown = previous ?? new Date(clock.now() - 3600_000);
+  const shown = previous ?? new Date(+clock.now() - 3600_000);
   const control = input({
     type: 'datetime-local',
     step: 1,
@@ -27,7 +27,7 @@ export function askTime(previous) {
   });
   const send = () => {
     const time = new Date(control.value);
-    if (!(+time + 1000 <= clock.now())) throw new Error('Choose a time in the past.');
+    if (!(+time + 1000 <= +clock.now())) throw new Error('Choose a time in the past.');
     return time;
   };
   return ask(

@@ -53,11 +53,11 @@ const isTaken = e => e.status === 412 || e.code === 'PreconditionFailed';
 
 /**
  * Uploads a list of { key, file } entries. It asks before it replaces a file for good.
- * @param options.checkVersioning  resolves to the bucket's versioning status
- * @param options.mayReplace       the user has agreed to replace these files
- * @param options.landed           called periodically as files complete, and once at the end
+ * - `checkVersioning`: resolves to the bucket's versioning status
+ * - `mayReplace`: the user has agreed to replace these files
+ * - `landed`: called periodically as files complete, and once at the end
  */
-export function upload(s3, bucket, files, { checkVersioning, mayReplace, landed }) {
+export function upload(s3, bucket, files, /** @type {Options} */ { checkVersioning, mayReplace, landed }) {
   const total = files.reduce((sum, f) => sum + f.file.size, 0),
     title = files.length === 1 ? files[0].file.name : count(files.length, 'file');
   const work = async ledger => {

@@ -68,7 +68,7 @@ async function create({ s3, settings }, unanswered, { name, versions, lock, owne
   for (const [what, document] of rest) {
     // The bucket already exists at this point, so report a failed setting and continue.
     try {
-      await s3.write('PUT', { bucket: name, query: { [what]: '' }, body: `${document}` });
+      await s3.write('PUT', { bucket: name, query: { [`${what}`]: '' }, body: `${document}` });
     } catch (e) {
       fail(`${name} was created without ${what}: ${explain(e)}`);
     }

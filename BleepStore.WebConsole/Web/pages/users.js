@@ -49,6 +49,7 @@ async function view(context) {
         (await declaredIdentity(context, kinds[place]?.one ?? 'policy', title));
     return [heading({ crumbs: [[labels[place], to(place)], [title]] }), mark, found];
   }
+  /** @type {Options} */
   const { add, toolbar, element } =
     place === 'accounts'
       ? accounts(context)

@@ -40,18 +40,20 @@ export const saying = (summary = [], faults = []) =>
  * @param above     a field to show above the editor
  * @param check     text => { summary, faults }; runs as the user types, and any fault prevents saving
  */
-export function edit({
-  title,
-  label = 'Document',
-  hint,
-  text,
-  examples = [],
-  check,
-  action = 'Save',
-  send,
-  look,
-  above,
-}) {
+export function edit(
+  /** @type {Options} */ {
+    title,
+    label = 'Document',
+    hint,
+    text,
+    examples = [],
+    check,
+    action = 'Save',
+    send,
+    look,
+    above,
+  },
+) {
   return new Promise(resolve => {
     let isDone = false,
       timer;

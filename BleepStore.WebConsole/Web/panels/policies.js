@@ -13,9 +13,9 @@ const mayRestrict = ([operator, tests]) =>
  * Validates and summarizes a policy.
  * @param bucket  the bucket name for a bucket policy; omit it for an identity policy
  * @param trust   true for a role's trust policy
- * @returns { summary, faults, isPublic }
+ * Returns { summary, faults, isPublic }
  */
-export function explainPolicy(text, { bucket, trust = false } = {}) {
+export function explainPolicy(text, /** @type {Options} */ { bucket, trust = false } = {}) {
   let policy;
   try {
     policy = JSON.parse(text);
@@ -83,7 +83,7 @@ export function explainPolicy(text, { bucket, trust = false } = {}) {
 }
 
 /** Renders the summary of a stored policy. Takes the options of `explainPolicy`, and `warnings` to show first. */
-export function policySummary(text, { warnings = [], ...options } = {}) {
+export function policySummary(text, /** @type {Options} */ { warnings = [], ...options } = {}) {
   const { summary, faults } = explainPolicy(text, options);
   return saying([...warnings.map(warning => ({ warning })), ...(faults.length ? [{ json: text }] : summary)]);
 }
@@ -102,7 +102,7 @@ export const policyText = statements => JSON.stringify({ Version: '2012-10-17', 
 export const literal = text => text.replace(/[*?$]/g, '$${$&}');
 
 /** Returns the statements for one bucket or folder. "bleepstore bucket create --key" builds the same policy. */
-export function bucketStatements(bucket, { writes, owns, prefix = '', expires }) {
+export function bucketStatements(bucket, /** @type {Options} */ { writes, owns, prefix = '', expires }) {
   const whole = `arn:aws:s3:::${bucket}`,
     folder = literal(prefix),
     files = `${whole}/${folder}*`,
