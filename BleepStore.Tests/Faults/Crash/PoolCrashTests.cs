@@ -45,10 +45,13 @@ public sealed class PoolCrashTests(PoolCrashTests.Recorded recorded, ITestOutput
         await ShouldDetectAsync(recorded.Bench, trace);
     }
 
-    [Fact]
-    public async Task Shards_with_direct_and_short_writes_survive_a_power_loss_only_because_they_are_synced()
+    [Theory]
+    [InlineData("1+2", 1 << 20)]
+    [InlineData("2+2", (2 << 20) + 12_345)]
+    [InlineData("2+2", (4 << 20) + 12_345)]
+    public async Task Shards_with_direct_and_short_writes_survive_a_power_loss_only_because_they_are_synced(string code, int length)
     {
-        using var bench = await CrashSimulator.RecordLargeUploadAsync(Seed, Token);
+        using var bench = await CrashSimulator.RecordLargeUploadAsync(code, length, Seed, Token);
         var trace = bench.Recording.Trace;
         var direct = trace.Index().Where(record => record.Item.IsDirectWrite).ToList();
         direct

@@ -24,6 +24,9 @@ public sealed class DirectWriteTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _rig.DisposeAsync();
 
     [Theory]
+    [InlineData(Block - 1)]
+    [InlineData(Block)]
+    [InlineData(Block + 1)]
     [InlineData(Large - 1)]
     [InlineData(Large)]
     [InlineData(Large + 1)]
@@ -35,16 +38,30 @@ public sealed class DirectWriteTests : IAsyncLifetime
     [Part(Parts.Slow)]
     public Task A_file_with_a_second_page_of_checksums_is_the_same() => ShouldMatchCachedFileAsync((65 << 20) + 3);
 
-    [Fact]
-    public async Task An_occasional_upload_stays_cached_except_for_its_parity()
+    [Theory]
+    [InlineData(Block)]
+    [InlineData(Large)]
+    public async Task An_occasional_upload_stays_cached_except_for_its_parity(int length)
     {
-        await _rig.WriteAsync(Large, id: _rig.NextId(isParity: false));
-        await _rig.WriteAsync((int)RecentWrites.SmallBlobBytes / 4);
+        await _rig.WriteAsync(length, id: _rig.NextId(isParity: false));
         _rig.Files.DirectOffsets.ShouldBeEmpty();
 
-        await _rig.WriteAsync(Large);
+        await _rig.WriteAsync(length);
 
-        _rig.Files.DirectOffsets.Count.ShouldBe(Blocks);
+        _rig.Files.DirectOffsets.Count.ShouldBe(length / Block);
+    }
+
+    [Fact]
+    public async Task A_disk_that_refuses_direct_writes_keeps_every_shard_of_a_small_blob_cached()
+    {
+        _rig.Files.DirectLength = static (_, _) => 0;
+        _rig.Files.Forgotten.Clear();
+
+        var small = await _rig.WriteAsync(Block);
+        var large = await _rig.WriteAsync(Large);
+
+        _rig.Files.Forgotten.ShouldNotContain(small.Id.ToString());
+        _rig.Files.Forgotten.ShouldContain(large.Id.ToString());
     }
 
     [Fact]
@@ -60,15 +77,17 @@ public sealed class DirectWriteTests : IAsyncLifetime
         _rig.Files.DirectOffsets.Count.ShouldBe(Blocks);
     }
 
-    [Fact]
-    public async Task Data_shards_bypass_the_cache_while_a_disk_writes_many_files()
+    [Theory]
+    [InlineData(Block)]
+    [InlineData(Large)]
+    public async Task Data_shards_bypass_the_cache_while_a_disk_writes_many_files(int length)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(Token);
         var stalled = new List<Task>();
         while (stalled.Count < DirectWrites.MaxCachedWrites)
         {
             var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            var source = new TestSource(Large)
+            var source = new TestSource(length)
             {
                 BeforeRead = async (_, _) =>
                 {
@@ -76,18 +95,18 @@ public sealed class DirectWriteTests : IAsyncLifetime
                     await new TaskCompletionSource().Task.WaitAsync(stop.Token);
                 },
             };
-            stalled.Add(_rig.WriteAsync(Large, source, _rig.NextId(isParity: false)));
+            stalled.Add(_rig.WriteAsync(length, source, _rig.NextId(isParity: false)));
             await started.Task.WaitAsync(TestTimeout.Limit, Token);
         }
 
-        await _rig.WriteAsync(Large, id: _rig.NextId(isParity: false));
-        _rig.Files.DirectOffsets.Count.ShouldBe(Blocks);
+        await _rig.WriteAsync(length, id: _rig.NextId(isParity: false));
+        _rig.Files.DirectOffsets.Count.ShouldBe(length / Block);
 
         await stop.CancelAsync();
         await Should.ThrowAsync<OperationCanceledException>(() => Task.WhenAll(stalled));
         _rig.Time.Advance(DirectWrites.CalmTime);
-        await _rig.WriteAsync(Large, id: _rig.NextId(isParity: false));
-        _rig.Files.DirectOffsets.Count.ShouldBe(Blocks);
+        await _rig.WriteAsync(length, id: _rig.NextId(isParity: false));
+        _rig.Files.DirectOffsets.Count.ShouldBe(length / Block);
     }
 
     [Fact]
@@ -176,6 +195,20 @@ public sealed class DirectWriteTests : IAsyncLifetime
 
         _rig.Disk.Status.Errors.Write.ShouldBe(1, "a full disk is not faulty");
         await ShouldHoldNothingAsync();
+    }
+
+    [Theory]
+    [InlineData(Block)]
+    [InlineData(Large)]
+    public async Task A_failed_sync_fails_a_shard_whose_data_bypassed_the_cache(int length)
+    {
+        _rig.Files.ResetCounts();
+        _rig.Files.Fail(FileOperation.Sync, 1, DiskErrors.Input);
+
+        await Should.ThrowAsync<StorageUnavailableException>(() => _rig.WriteAsync(length));
+
+        _rig.Files.DirectOffsets.Count.ShouldBe(length / Block);
+        await _rig.WaitForAllBuffersAsync();
     }
 
     [Theory]
