@@ -6,7 +6,7 @@
 #   --archives-only                     Build no packages, images or chart.
 #   --sbom                              Write a software bill of materials for each archive and image. Requires syft.
 #   --registry ghcr.io/OWNER            Make the chart pull its image from this registry.
-#   --base-image IMAGE                  Build the images on another ASP.NET Core base image.
+#   --base-image IMAGE                  Build the images on another base image. It needs .NET's native dependencies, but no runtime.
 # Environment variables:
 #   BLEEPSTORE_RELEASE_CACHE=DIRECTORY  Keep intermediate files there, so that the next run is incremental.
 #   ETCD_RELEASES=URL                   Download the images' etcd from a mirror.
@@ -78,10 +78,18 @@ write_sbom() {
     grep -q pkg:nuget/ "$file" || fail "Syft found no NuGet package in $1, so its bill of materials is incomplete."
 }
 
+# publish_server RUNTIME DIRECTORY [OPTION...]: on Linux, the request path and the .NET runtime form one composite image (ADR 128).
+publish_server() {
+    local composite=false
+    [[ $1 != linux-* ]] || composite=true
+    sdk publish BleepStore.Api --runtime "$1" --self-contained -p:PublishReadyToRun=true "-p:PublishReadyToRunComposite=$composite" \
+        "-p:PublishDir=$2/" "${@:3}"
+}
+
 # build_archive RUNTIME
 build_archive() {
     local name=bleepstore-$version-$1
-    sdk publish BleepStore.Api --runtime "$1" --self-contained -p:PublishReadyToRun=true "-p:PublishDir=$stage/$name/"
+    publish_server "$1" "$stage/$name"
     cp LICENSE "$stage/$name/"
     chmod -R a+rX "$stage/$name"
     if [[ $1 == win-* ]]; then
@@ -98,7 +106,7 @@ build_archive() {
 # By default, an archive has its base image's format. Syft and push-images.sh read Docker's.
 build_image() {
     local name=$2-image-$version-$1
-    sdk publish BleepStore.Api --runtime "$1" --no-self-contained -p:PublishReadyToRun=true "-p:PublishDir=$stage/image/" -t:PublishContainer \
+    publish_server "$1" "$stage/image" -t:PublishContainer \
         "-p:EtcdPath=$stage/etcd-$1/etcd" "-p:ContainerArchiveOutputPath=$output/$name.tar" -p:ContainerImageFormat=Docker \
         ${base_image:+"-p:ContainerBaseImage=$base_image"} "${@:3}"
     write_sbom "$name" "docker-archive:$output/$name.tar"

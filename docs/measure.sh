@@ -66,7 +66,8 @@ if [[ -z ${BENCHMARKS:-} ]]; then
 fi
 if [[ -z ${SERVER:-} ]]; then
     runtime=linux-$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/')
-    dotnet publish "$root/BleepStore.Api" "${build[@]}" -r "$runtime" --self-contained -p:PublishReadyToRun=true -o "$work/server" >&2
+    dotnet publish "$root/BleepStore.Api" "${build[@]}" -r "$runtime" --self-contained \
+        -p:PublishReadyToRun=true -p:PublishReadyToRunComposite=true -o "$work/server" >&2
 fi
 
 benchmarks=$(realpath -e "${BENCHMARKS:-$work/benchmarks/BleepStore.Benchmarks}")

@@ -92,16 +92,12 @@ public sealed class ReleaseBuild : IDisposable
             _home.Value.Dispose();
     }
 
-    /// <summary>Creates a stand-in for Microsoft's base image, which tests cannot assume to be reachable: Debian with the installed .NET runtime.</summary>
+    /// <summary>Creates a stand-in for Microsoft's base image, which tests cannot assume to be reachable: Debian without a .NET runtime.</summary>
     private static async Task<byte[]> CreateBaseLayerAsync(string directory)
     {
         const string Script = """
             sources=$(ls /etc/apt/sources.list.d/debian.sources /etc/apt/sources.list 2> /dev/null | head -n 1)
             mmdebstrap --quiet --variant=minbase --include=ca-certificates,libssl3 bookworm base.tar "$sources"
-            mkdir -p net/usr/share/dotnet net/usr/bin
-            cp -a "$(dirname "$(readlink -f "$(command -v dotnet)")")"/{dotnet,host,shared} net/usr/share/dotnet
-            ln -s /usr/share/dotnet/dotnet net/usr/bin/dotnet
-            tar -rf base.tar -C net ./usr/share/dotnet ./usr/bin/dotnet
             """;
         await RunAsync(directory, [], "bash", "-ec", Script);
         return await File.ReadAllBytesAsync(Path.Join(directory, "base.tar"), CancellationToken.None);

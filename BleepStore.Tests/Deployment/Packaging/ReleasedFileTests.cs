@@ -83,6 +83,20 @@ public sealed class ReleasedFileTests(ReleaseBuild release)
     }
 
     [Fact]
+    public async Task The_Linux_archive_and_the_images_share_one_composite_image()
+    {
+        var directory = await release.ExtractAsync(ReleaseBuild.LinuxRuntime);
+        var composite = await File.ReadAllBytesAsync(Path.Join(directory, "bleepstore.r2r.dll"), Token);
+
+        foreach (var name in (string[])["bleepstore", "bleepstore-minio"])
+        {
+            var files = ImageArchive.Read(await release.GetImageAsync(name)).Files;
+            files["app/bleepstore.r2r.dll"].Content.AsSpan().SequenceEqual(composite).ShouldBeTrue(name);
+            files.Keys.ShouldContain("app/libcoreclr.so", name);
+        }
+    }
+
+    [Fact]
     public async Task The_Linux_archive_serves_a_request_with_its_own_runtime()
     {
         var directory = await release.ExtractAsync(ReleaseBuild.LinuxRuntime);
