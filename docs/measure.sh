@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# Builds the server like a release, and prints the measurements in docs/reference/performance.md. Takes about two hours.
+# Builds the server like a release, and prints the measurements in docs/reference/performance.md. Takes two to three hours.
 #   docs/measure.sh                 Run all parts except keys.
 #   docs/measure.sh single cluster  Run some of them: single, cluster, uploads-single, uploads-pool, uploads-cluster, uploads-tls,
-#                                   cluster-default, jobs-single, jobs-pool, jobs-cluster, jobs-cluster-default,
+#                                   cluster-default, photos, photos-default, download, download-default,
+#                                   first-get, first-get-default, jobs-single, jobs-pool, jobs-cluster, jobs-cluster-default,
 #                                   links-equal, links-slow, idle-single, idle-cluster,
 #                                   stateless, database-cluster, rebuild, tiering, compression.
 #   docs/measure.sh keys            Measure one node with 1, 10 and 100 million keys. Takes more than an hour.
@@ -25,6 +26,9 @@ trap 'rm -rf "$work"' EXIT
 links="jobs cluster --other-code 2+1 --files 960 --rounds 2"
 uploads="--only put-16m --minio-only --rounds 9 --seconds 2 --jit-seconds 30"
 rates="--only put-1k,put-1m,put-latency,get-1k,get-1m,list --rounds 5 --seconds 1 --jit-seconds 20"
+photos="--only first-put-1m,put-1m,put-4m,get-4m --jit-seconds 25"
+download="--only download-cold --minio-only --files 1 --rounds 9"
+first_get="--only get-4m,first-get-1m,first-get-4m --jit-seconds 25"
 declare -A commands=(
     [single]="peers single $rates"
     [cluster]="peers cluster --code 2+1 $rates"
@@ -33,6 +37,12 @@ declare -A commands=(
     [uploads-cluster]="peers cluster --code 2+1 $uploads"
     [uploads-tls]="peers cluster --code 2+1 --tls $uploads"
     [cluster-default]="peers cluster --code 1+2 $uploads"
+    [photos]="photos cluster --code 2+1 $photos"
+    [photos-default]="photos cluster --code 1+2 $photos"
+    [download]="jobs cluster --code 2+1 $download"
+    [download-default]="jobs cluster --code 1+2 $download"
+    [first-get]="photos cluster --code 2+1 $first_get"
+    [first-get-default]="photos cluster --code 1+2 $first_get"
     [jobs-single]="jobs single"
     [jobs-pool]="jobs pool"
     [jobs-cluster]="jobs cluster --code 2+1"
@@ -48,8 +58,8 @@ declare -A commands=(
     [tiering]="tiering --only speed --tls --objects 1000 --rounds 5"
     [compression]="compression source.tar --rounds 9"
 )
-[[ $# -gt 0 ]] || set -- single cluster uploads-{single,pool,cluster,tls} cluster-default jobs-{single,pool,cluster,cluster-default} \
-    links-{equal,slow} idle-{single,cluster} stateless database-cluster rebuild tiering compression
+[[ $# -gt 0 ]] || set -- single cluster uploads-{single,pool,cluster,tls} cluster-default {photos,download,first-get}{,-default} \
+    jobs-{single,pool,cluster,cluster-default} links-{equal,slow} idle-{single,cluster} stateless database-cluster rebuild tiering compression
 for part in "$@"; do
     [[ -n $part && -n ${commands[$part]:-} ]] || { echo "Unknown part '$part'. See --help." >&2; exit 2; }
 done
@@ -76,7 +86,7 @@ status=0
 for part in "$@"; do
     printf '\n## %s\n\n' "$part"
     read -ra arguments <<< "${commands[$part]}"
-    if [[ -n ${BASELINE:-} && ${arguments[0]} =~ ^(peers|jobs)$ ]]; then
+    if [[ -n ${BASELINE:-} && ${arguments[0]} =~ ^(peers|photos|jobs)$ ]]; then
         arguments+=(--baseline "$(realpath -e "$BASELINE")")
     fi
     if [[ $part == compression ]]; then

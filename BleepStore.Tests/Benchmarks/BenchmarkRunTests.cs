@@ -264,6 +264,29 @@ public sealed class BenchmarkRunTests
     }
 
     [Fact]
+    [Part(Parts.LongClusters)]
+    public async Task The_photo_comparison_prints_a_ratio_for_every_load()
+    {
+        TestRequirement.Program("minio", "conda-forge's minio-server");
+        var result = await ToolProcess.RunAsync(Command("photos", "single", "--rounds", "2", "--jit-seconds", "0.2"), Token);
+
+        result.ExitCode.ShouldBe(0, result.Describe());
+        result.StandardOutput.ShouldContain("| PUT 1 MiB, first after startup |");
+        result.StandardOutput.Split('\n').Count(line => line.Contains(" to ", StringComparison.Ordinal) && line.Contains("µs", StringComparison.Ordinal)).ShouldBe(6);
+    }
+
+    [Theory]
+    [InlineData("photos single --only put-1m,cold", "Unknown load 'cold'.")]
+    [InlineData("photos pool", "needs one disk per node")]
+    public async Task The_photo_comparison_rejects_what_it_cannot_measure(string arguments, string message)
+    {
+        var result = await ToolProcess.RunAsync(Command(arguments.Split(' ')), Token);
+
+        result.ExitCode.ShouldBe(1, result.Describe());
+        result.StandardError.ShouldContain(message);
+    }
+
+    [Fact]
     public async Task The_job_comparison_names_an_unknown_job()
     {
         var result = await ToolProcess.RunAsync(Command("jobs", "single", "--only", "download,cold"), Token);

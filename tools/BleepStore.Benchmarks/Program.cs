@@ -9,6 +9,7 @@ root.Subcommands.Add(new LoadCommand());
 root.Subcommands.Add(new BarsCommand());
 root.Subcommands.Add(new ScaleCommand());
 root.Subcommands.Add(new PeersCommand());
+root.Subcommands.Add(new PhotosCommand());
 root.Subcommands.Add(new JobsCommand());
 root.Subcommands.Add(new IdleCommand());
 root.Subcommands.Add(new RebuildCommand());

@@ -61,6 +61,14 @@ internal sealed class StoreOptions
         }
     }
 
+    public StoreShape GetShape(ParseResult parsed) =>
+        parsed.GetValue(_mode) switch
+        {
+            "cluster" => StoreShape.Cluster,
+            "pool" => StoreShape.Pool,
+            _ => StoreShape.OneDisk,
+        };
+
     /// <summary>Starts the stores, runs the comparison, and stops them. Returns the exit code.</summary>
     /// <param name="compare">Takes BleepStore, followed by its peers. Returns false if a request failed.</param>
     public async Task<int> RunAsync(
@@ -70,10 +78,25 @@ internal sealed class StoreOptions
         CancellationToken cancellationToken
     )
     {
-        var nodes = parsed.GetValue(_mode) == "cluster" ? 3 : 1;
-        var hasPool = parsed.GetValue(_mode) == "pool";
-        var code = parsed.GetValue(_code);
-        if (nodes > 1)
+        if (await PrepareHostAsync(parsed, setup, cancellationToken) is { } exitCode)
+        {
+            return exitCode;
+        }
+
+        var hasSucceeded = false;
+        await WithNewStoresAsync(parsed, setup, CompareAsync, cancellationToken);
+        return hasSucceeded ? 0 : 1;
+
+        async Task CompareAsync(IReadOnlyList<ComparedStore> stores) => hasSucceeded = await compare(stores, GetShape(parsed));
+    }
+
+    /// <summary>
+    /// Checks the options, and gives a cluster its own network. Returns null if this process is to run the comparison, or else the exit code
+    /// of the process that has run it.
+    /// </summary>
+    public async Task<int?> PrepareHostAsync(ParseResult parsed, StoreSetup setup, CancellationToken cancellationToken)
+    {
+        if (GetShape(parsed) == StoreShape.Cluster)
         {
             if (setup.IsEncrypted)
             {
@@ -87,7 +110,7 @@ internal sealed class StoreOptions
 
             await PrivateNetwork.ConfigureAsync(cancellationToken);
         }
-        else if (code is not null)
+        else if (parsed.GetValue(_code) is not null)
         {
             throw new LoadException("--code applies only to a cluster.");
         }
@@ -100,6 +123,21 @@ internal sealed class StoreOptions
             Machine.Describe().ToString(),
             CancellationToken.None
         );
+        return null;
+    }
+
+    /// <summary>Starts empty stores, measures them, and stops them. Call <see cref="PrepareHostAsync"/> once first.</summary>
+    /// <param name="measure">Takes BleepStore, followed by its peers.</param>
+    public async Task WithNewStoresAsync(
+        ParseResult parsed,
+        StoreSetup setup,
+        Func<IReadOnlyList<ComparedStore>, Task> measure,
+        CancellationToken cancellationToken
+    )
+    {
+        var nodes = GetShape(parsed) == StoreShape.Cluster ? 3 : 1;
+        var hasPool = GetShape(parsed) == StoreShape.Pool;
+        var code = parsed.GetValue(_code);
         var program = parsed.GetValue(_server)?.FullName ?? Path.Combine(AppContext.BaseDirectory, "bleepstore");
         using var network = new LimitedNetwork(setup.Links);
         await using var peers = new PeerDeployment(nodes) { HasEncryptionKey = setup.IsEncrypted };
@@ -116,7 +154,7 @@ internal sealed class StoreOptions
         }
 
         // Garage has no parity within a node, no TLS and no SSE-S3.
-        if (!hasPool && !setup.HasTls && !parsed.GetValue(_minioOnly))
+        if (!hasPool && !setup.HasTls && !setup.OmitsGarage && !parsed.GetValue(_minioOnly))
         {
             var garage = parsed.GetValue(_garage)?.FullName ?? "garage";
             var garageHosts = await network.AddHostsAsync(cancellationToken);
@@ -144,13 +182,7 @@ internal sealed class StoreOptions
             stores.Add(other with { IsReference = true, IsBaseline = true });
         }
 
-        var shape = nodes switch
-        {
-            _ when hasPool => StoreShape.Pool,
-            1 => StoreShape.OneDisk,
-            _ => StoreShape.Cluster,
-        };
-        return await compare(stores, shape) ? 0 : 1;
+        await measure(stores);
 
         async Task<ComparedStore> StartAsync(string name, Deployment target, string server, string? clusterCode)
         {

@@ -6,6 +6,9 @@ internal sealed record StoreSetup
     /// <summary>True to also start a MinIO cluster that encrypts its traffic.</summary>
     public bool AddsMinioWithTls { get; init; }
 
+    /// <summary>True to start no Garage.</summary>
+    public bool OmitsGarage { get; init; }
+
     /// <summary>True if clients use TLS. The nodes of a MinIO cluster then use it too.</summary>
     public bool HasTls { get; init; }
 
