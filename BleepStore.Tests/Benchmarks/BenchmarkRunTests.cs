@@ -268,11 +268,19 @@ public sealed class BenchmarkRunTests
     public async Task The_photo_comparison_prints_a_ratio_for_every_load()
     {
         TestRequirement.Program("minio", "conda-forge's minio-server");
-        var result = await ToolProcess.RunAsync(Command("photos", "single", "--rounds", "2", "--jit-seconds", "0.2"), Token);
+        var result = await ToolProcess.RunAsync(
+            Command("photos", "single", "--rounds", "2", "--jit-seconds", "0.2"),
+            Token
+        );
 
         result.ExitCode.ShouldBe(0, result.Describe());
         result.StandardOutput.ShouldContain("| PUT 1 MiB, first after startup |");
-        result.StandardOutput.Split('\n').Count(line => line.Contains(" to ", StringComparison.Ordinal) && line.Contains("µs", StringComparison.Ordinal)).ShouldBe(6);
+        result
+            .StandardOutput.Split('\n')
+            .Count(line =>
+                line.Contains(" to ", StringComparison.Ordinal) && line.Contains("µs", StringComparison.Ordinal)
+            )
+            .ShouldBe(6);
     }
 
     [Theory]

@@ -38,7 +38,9 @@ internal sealed class PhotosCommand : Command
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         var only = parsed.GetValue(_only) ?? [];
-        if (only.Except(PhotoLoad.All.Select(load => load.Name), StringComparer.Ordinal).FirstOrDefault() is { } unknown)
+        if (
+            only.Except(PhotoLoad.All.Select(load => load.Name), StringComparer.Ordinal).FirstOrDefault() is { } unknown
+        )
         {
             throw new LoadException($"Unknown load '{unknown}'. See --help for the available loads.");
         }

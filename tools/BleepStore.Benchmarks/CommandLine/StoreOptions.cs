@@ -87,7 +87,8 @@ internal sealed class StoreOptions
         await WithNewStoresAsync(parsed, setup, CompareAsync, cancellationToken);
         return hasSucceeded ? 0 : 1;
 
-        async Task CompareAsync(IReadOnlyList<ComparedStore> stores) => hasSucceeded = await compare(stores, GetShape(parsed));
+        async Task CompareAsync(IReadOnlyList<ComparedStore> stores) =>
+            hasSucceeded = await compare(stores, GetShape(parsed));
     }
 
     /// <summary>

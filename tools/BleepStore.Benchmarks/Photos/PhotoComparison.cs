@@ -39,7 +39,11 @@ internal sealed class PhotoComparison(
             {
                 var isSettled = cold.Contains(load) || await MeasureWarmAsync(stores, load, cancellationToken);
                 _progress.Clear();
-                tables.WriteLoad(isSettled ? load.Title : load.Title + " (JIT still running)", _results[load], target: null);
+                tables.WriteLoad(
+                    isSettled ? load.Title : load.Title + " (JIT still running)",
+                    _results[load],
+                    target: null
+                );
             }
 
             tables.WriteEnd();
@@ -50,7 +54,11 @@ internal sealed class PhotoComparison(
         [.. stores.Select(store => new PhotoProbe(store, load))];
 
     /// <summary>Runs all rounds of a load. Returns false if the warmup reached its time limit.</summary>
-    private async Task<bool> MeasureWarmAsync(IReadOnlyList<ComparedStore> stores, PhotoLoad load, CancellationToken cancellationToken)
+    private async Task<bool> MeasureWarmAsync(
+        IReadOnlyList<ComparedStore> stores,
+        PhotoLoad load,
+        CancellationToken cancellationToken
+    )
     {
         var probes = CreateProbes(stores, load);
         var isWarm = true;

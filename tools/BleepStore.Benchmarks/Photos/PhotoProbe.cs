@@ -56,7 +56,8 @@ internal sealed class PhotoProbe
         {
             Seconds = seconds,
             OperationsPerSecond = result.Operations / seconds,
-            CpuMicrosecondsPerOperation = result.CpuMicrosecondsPerOperation + (deletion.TotalMicroseconds / result.Operations),
+            CpuMicrosecondsPerOperation =
+                result.CpuMicrosecondsPerOperation + (deletion.TotalMicroseconds / result.Operations),
         };
     }
 
@@ -68,9 +69,15 @@ internal sealed class PhotoProbe
         return _load.Access switch
         {
             // Each connection has enough keys for all of its node's requests.
-            PhotoAccess.FirstUpload => (node.Endpoint, new UniquePutWorkload(node.Requests, size, NodeConnections * NodeRequests)),
+            PhotoAccess.FirstUpload => (
+                node.Endpoint,
+                new UniquePutWorkload(node.Requests, size, NodeConnections * NodeRequests)
+            ),
             PhotoAccess.Overwrite => (node.Endpoint, new UniquePutWorkload(node.Requests, size, NodeConnections)),
-            PhotoAccess.Download => (node.Endpoint, new ReadWorkload(node.Requests, isHead: false, size, PhotoLoad.Connections)),
+            PhotoAccess.Download => (
+                node.Endpoint,
+                new ReadWorkload(node.Requests, isHead: false, size, PhotoLoad.Connections)
+            ),
             _ => (next.Endpoint, new FirstReadWorkload(node.Requests, next.Requests, size, NodeRequests)),
         };
     }
@@ -78,7 +85,10 @@ internal sealed class PhotoProbe
     private Task PrepareAsync(CancellationToken cancellationToken) =>
         Task.WhenAll(
             _store.Nodes.Zip(_targets, (node, target) =>
-                Task.Run(() => target.Workload.Prepare(new Preparation(node.Endpoint, NodeConnections)), cancellationToken)
+                Task.Run(
+                    () => target.Workload.Prepare(new Preparation(node.Endpoint, NodeConnections)),
+                    cancellationToken
+                )
             )
         );
 
@@ -91,7 +101,13 @@ internal sealed class PhotoProbe
             Duration = duration,
             Requests = requests,
         };
-        var result = await LoadRun.RunAsync(_targets, _store.FindProcessIds(), settings, static _ => { }, cancellationToken);
+        var result = await LoadRun.RunAsync(
+            _targets,
+            _store.FindProcessIds(),
+            settings,
+            static _ => { },
+            cancellationToken
+        );
         return result.Errors == 0
             ? result
             : throw new LoadException($"FAILED  {_store.Name}, {_load.Title}: {result.FirstError}");
