@@ -29,8 +29,8 @@ internal sealed record PhotoLoad(string Name, string Title, PhotoAccess Access, 
     public static IReadOnlyList<PhotoLoad> All { get; } =
     [
         new("first-put-1m", "PUT 1 MiB, first after startup", PhotoAccess.FirstUpload, MiB, Requests: 216),
-        new("put-1m", "PUT 1 MiB, warm", PhotoAccess.Overwrite, MiB, Requests: 432),
-        new("put-4m", "PUT 4 MiB, warm", PhotoAccess.Overwrite, 4 * MiB, Requests: 144),
+        new("put-1m", "PUT 1 MiB, warm", PhotoAccess.Overwrite, MiB, Requests: 216),
+        new("put-4m", "PUT 4 MiB, warm", PhotoAccess.Overwrite, 4 * MiB, Requests: 72),
         new("get-4m", "GET 4 MiB, warm", PhotoAccess.Download, 4 * MiB, Requests: 288),
         new("first-get-1m", "First GET of new 1 MiB objects", PhotoAccess.FirstDownload, MiB, Requests: 144),
         new("first-get-4m", "First GET of new 4 MiB objects", PhotoAccess.FirstDownload, 4 * MiB, Requests: 54),

@@ -50,6 +50,15 @@ internal sealed class PhotoProbe
         // Keep the previous round's dirty pages from slowing this one.
         await ExternalCommand.RunAsync("sync", ["--file-system", _store.DataDirectory], cancellationToken);
         var result = await SendAsync(RoundLimit, NodeRequests, cancellationToken);
+        if (_load.Access == PhotoAccess.FirstUpload)
+        {
+            // The store is not used again, and the next one would have to wait for its JIT compiler.
+            foreach (var node in _store.Nodes)
+            {
+                node.Process.Kill();
+            }
+        }
+
         var deletion = await WaitForDeletionAsync(cancellationToken);
         var seconds = result.Seconds + (deletion.TotalSeconds / Environment.ProcessorCount);
         return result with
