@@ -57,11 +57,11 @@ public sealed class DirectWriteTests : IAsyncLifetime
         _rig.Files.DirectLength = static (_, _) => 0;
         _rig.Files.Forgotten.Clear();
 
-        var small = await _rig.WriteAsync(Block);
-        var large = await _rig.WriteAsync(Large);
+        await _rig.WriteAsync(Block);
+        _rig.Files.Forgotten.ShouldBeEmpty();
 
-        _rig.Files.Forgotten.ShouldNotContain(small.Id.ToString());
-        _rig.Files.Forgotten.ShouldContain(large.Id.ToString());
+        await _rig.WriteAsync(Large);
+        _rig.Files.Forgotten.ShouldHaveSingleItem();
     }
 
     [Fact]
