@@ -52,6 +52,17 @@ public sealed class DirectWriteTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Only_a_small_occasional_upload_keeps_its_further_replicas_cached()
+    {
+        await _rig.WriteAsync(4 * Block, id: _rig.NextReplicaId());
+        _rig.Files.DirectOffsets.ShouldBeEmpty();
+
+        await _rig.WriteAsync(5 * Block, id: _rig.NextReplicaId());
+
+        _rig.Files.DirectOffsets.Count.ShouldBe(5);
+    }
+
+    [Fact]
     public async Task A_disk_that_refuses_direct_writes_keeps_every_shard_of_a_small_blob_cached()
     {
         _rig.Files.DirectLength = static (_, _) => 0;
