@@ -53,7 +53,7 @@ run_part() {
     [[ $(run_of "$part") == release || ($suite == release && $# -gt 0) ]] && command+=(BLEEPSTORE_TEST_LENGTH=release)
     # In CI, report a hang before the job itself times out.
     [[ ${CI:-} == true && $part != fresh ]] && command -v timeout > /dev/null && command+=(timeout --signal=KILL 45m)
-    command+=("$runner" -noLogo -noColor -xml "$file")
+    command+=("$runner" -noLogo -noColor -result-xml "$file")
     [[ " $* " == *" -reporter "* ]] || command+=(-reporter areas)
     [[ " $* " == *" -maxThreads "* ]] || command+=(-maxThreads "$(classes_of "$part")")
     [[ ${CI:-} == true ]] && command+=(-failSkips)

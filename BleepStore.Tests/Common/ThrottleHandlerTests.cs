@@ -106,6 +106,13 @@ public sealed class ThrottleHandlerTests : IDisposable
 
         shown.ShouldBe(["The server is throttling requests."]);
         _time.Advance(AdaptiveLimit.Lifetime);
+
+        // A request that ended during the jump may have set the queue's timer to a time after it.
+        await TestTimeout.StepUntilAsync(() =>
+        {
+            _time.Advance(TimeSpan.FromMilliseconds(20));
+            return _limit.Waiting == 0;
+        });
         await Task.WhenAll([waiting, .. ahead]).WaitAsync(TestTimeout.Limit, Token);
     }
 

@@ -27,7 +27,7 @@ public sealed partial class TestScriptTests : IAsyncLifetime
         [[ $1 == build-* ]] && exit
         passed=2 failed=0 skipped=0
         [[ $BLEEPSTORE_TEST_PART == upgrades ]] && eval "$UPGRADES"
-        while [[ $1 != -xml ]]; do shift; done
+        while [[ $1 != -result-xml ]]; do shift; done
         echo "<assembly passed=\"$passed\" failed=\"$failed\" skipped=\"$skipped\">" > "$2"
         EOF
         chmod +x BleepStore.Tests/bin/Release/net11.0/BleepStore.Tests

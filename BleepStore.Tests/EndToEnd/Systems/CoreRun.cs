@@ -61,7 +61,7 @@ internal sealed class CoreRun : IDisposable
             "-noColor",
             "-reporter",
             "areas",
-            "-xml",
+            "-result-xml",
             Results,
             .. filter.Split(' ', StringSplitOptions.RemoveEmptyEntries),
         ];

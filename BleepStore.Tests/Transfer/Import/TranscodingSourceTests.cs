@@ -77,7 +77,7 @@ public sealed class TranscodingSourceTests(ImportFixture fixture) : IClassFixtur
                 $"<ListBucketResult>{Entry("plain", Plain)}{Entry("zipped", Zipped)}</ListBucketResult>",
                 Token
             );
-        else if (request.Query.Count > 0)
+        else if (request.Query.Keys.Any(name => name != "x-id"))
             response.StatusCode = 501;
         else
             await SendObjectAsync(request, response, kind);

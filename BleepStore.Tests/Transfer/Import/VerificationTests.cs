@@ -122,7 +122,7 @@ public sealed class VerificationTests(ImportFixture fixture) : IClassFixture<Imp
                     Token
                 );
             }
-            else if (context.Request.Path == $"/{bucket}/key" && context.Request.Query.Count == 0)
+            else if (context.Request.Path == $"/{bucket}/key" && context.Request.Query.Keys.All(name => name == "x-id"))
             {
                 response.Headers.ETag = eTag;
                 response.ContentLength = 1;

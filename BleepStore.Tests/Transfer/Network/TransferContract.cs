@@ -179,7 +179,7 @@ public abstract class TransferContract
         bool MovesData(HttpRequest request) =>
             IsDownload
                 ? HttpMethods.IsGet(request.Method)
-                    && request.Query.Count == 0
+                    && request.Query.Keys.All(name => name == "x-id")
                     && request.Path.Value!.Split('/') is [.., "k"] or [_, _, _, "packs", ..]
                 : request.ContentLength >= SmallBytes;
     }
