@@ -189,7 +189,7 @@ internal sealed class AwsCredentials
         public Renewing(string origin, Func<AWSCredentials> create) =>
             _source = new CredentialSource<ImmutableCredentials>(
                 $"AWS credentials for {origin}",
-                async token => await (_provider ??= await Task.Run(create, token)).GetCredentialsAsync(),
+                async token => await GetCurrentAsync(_provider ??= await Task.Run(create, token)),
                 e => (int?)(e as AmazonServiceException)?.StatusCode,
                 TimeProvider.System
             );
@@ -199,5 +199,19 @@ internal sealed class AwsCredentials
 #pragma warning disable VSTHRD002 // The SDK requires a synchronous overload. It blocks only when the credentials have expired.
         public override ImmutableCredentials GetCredentials() => GetCredentialsAsync().GetAwaiter().GetResult();
 #pragma warning restore VSTHRD002
+
+        // If a renewal fails, the SDK hides the failure, returns the expired credentials, and does not try again for a minute or more.
+        private static Task<ImmutableCredentials> GetCurrentAsync(AWSCredentials provider)
+        {
+            if (
+                provider is RefreshingAWSCredentials renewed
+                && renewed.Expiration?.ToUniversalTime() <= TimeProvider.System.GetUtcNow()
+            )
+            {
+                renewed.ClearCredentials();
+            }
+
+            return provider.GetCredentialsAsync();
+        }
     }
 }
