@@ -253,6 +253,9 @@ internal sealed class RaftCoordinator : ICoordinator
         return rows;
     }
 
+    /// <summary>Call this once the metadata is open, which needs a leader. The node may stop before its next poll has seen that leader.</summary>
+    public void MarkBootstrapped() => _etcd?.MarkBootstrapped();
+
     public Task<ImmutableArray<ClusterMember>?> FindMembersAsync(CancellationToken cancellationToken) =>
         _membership.FindAsync(cancellationToken);
 

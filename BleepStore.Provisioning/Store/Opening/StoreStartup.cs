@@ -217,6 +217,7 @@ internal sealed class StoreStartup(
             _log.Report,
             _log.ReportLowCapacity
         );
+        _cluster?.Raft?.MarkBootstrapped();
         var oldServers = new OldServerCheck(_metadata, TimeProvider.System);
         await oldServers.RequireNoneAsync(options.Cluster?.Self.Id, _log.ReportProgress, cancellationToken);
         if (conversion is not null)
