@@ -60,20 +60,20 @@ begin
 add_command azurite '/host/node /host/emulators/node_modules/azurite/dist/src/azurite.js'
 add_command azurite-blob '/host/node /host/emulators/node_modules/azurite/dist/src/blob/main.js'
 mkdir -p "$root/opt/azurite"
-finish mcr.microsoft.com/azure-storage/azurite:3.37.0 'WORKDIR /opt/azurite' 'VOLUME /data' 'EXPOSE 10000' 'EXPOSE 10001' 'EXPOSE 10002' \
+finish mcr.microsoft.com/azure-storage/azurite:3.38.0 'WORKDIR /opt/azurite' 'VOLUME /data' 'EXPOSE 10000' 'EXPOSE 10001' 'EXPOSE 10002' \
     'CMD ["azurite", "-l", "/data", "--blobHost", "0.0.0.0", "--queueHost", "0.0.0.0", "--tableHost", "0.0.0.0"]'
 
 # redis/content.md in docker-library/docs. The image turns off protected mode.
 begin
 add_command redis-server '/usr/bin/redis-server --protected-mode no'
 mkdir "$root/data"
-finish docker.io/library/redis:8.6 'CMD ["redis-server"]' 'WORKDIR /data' 'VOLUME /data' 'EXPOSE 6379'
+finish docker.io/library/redis:8.10 'CMD ["redis-server"]' 'WORKDIR /data' 'VOLUME /data' 'EXPOSE 6379'
 
 # postgres/content.md in docker-library/docs, and docker-library/postgres.
 begin
 add_user postgres 999 /var/lib/postgresql
 add_file postgres.sh /usr/local/bin/docker-entrypoint.sh
-finish docker.io/library/postgres:18.3 'ENTRYPOINT ["docker-entrypoint.sh"]' 'CMD ["postgres"]' 'STOPSIGNAL SIGINT' \
+finish docker.io/library/postgres:18.6 'ENTRYPOINT ["docker-entrypoint.sh"]' 'CMD ["postgres"]' 'STOPSIGNAL SIGINT' \
     'ENV PGDATA=/var/lib/postgresql/18/docker' 'VOLUME /var/lib/postgresql' 'EXPOSE 5432'
 
 # docker-entrypoint.sh and 10-defaults.conf in docker-library/rabbitmq. RabbitMQ itself reads the RABBITMQ_ variables.
@@ -84,7 +84,7 @@ mkdir -p "$root/etc/rabbitmq/conf.d"
 install -d --owner 999 "$root/var/log/rabbitmq"
 printf '%s\n' 'loopback_users.guest = false' 'log.console = true' > "$root/etc/rabbitmq/conf.d/10-defaults.conf"
 echo '[rabbitmq_management].' > "$root/etc/rabbitmq/enabled_plugins"
-finish docker.io/library/rabbitmq:4.3-management 'CMD ["rabbitmq-server"]' 'ENV HOME=/var/lib/rabbitmq' 'ENV LANG=C.UTF-8' \
+finish docker.io/library/rabbitmq:4.4-management 'CMD ["rabbitmq-server"]' 'ENV HOME=/var/lib/rabbitmq' 'ENV LANG=C.UTF-8' \
     'VOLUME /var/lib/rabbitmq' 'EXPOSE 5672' 'EXPOSE 15672'
 
 # docker/jvm/Dockerfile and docker/examples/README.md in apache/kafka.
