@@ -46,6 +46,7 @@ internal static class PreviousRelease
                             // It brings the runtime that it was released for, which may no longer be installed.
                             "--use-current-runtime",
                             "--self-contained",
+                            "-p:RestoreLockedMode=false",
                             "-p:RunAnalyzers=false",
                             "-p:NuGetAudit=false",
                             "-p:TreatWarningsAsErrors=false",
