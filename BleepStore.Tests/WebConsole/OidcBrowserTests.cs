@@ -82,9 +82,9 @@ public sealed class OidcBrowserTests(ConsoleFixture fixture) : ConsoleTest(fixtu
         await Page.ReloadAsync();
         await Page.GetByRole(AriaRole.Link, new() { Name = "notes.txt" }).ClickAsync();
         await Button("Share").ClickAsync();
-        (await Dialog.GetByLabel("Expires after").Locator("option").AllTextContentsAsync()).ShouldBe([
-            "This session ends",
-        ]);
+        var lifetimes = Dialog.GetByLabel("Expires after");
+        await lifetimes.WaitForAsync();
+        (await lifetimes.Locator("option").AllTextContentsAsync()).ShouldBe(["This session ends"]);
         (
             await (
                 await Page.APIRequest.GetAsync(
