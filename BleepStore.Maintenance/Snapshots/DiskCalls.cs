@@ -11,6 +11,8 @@ internal sealed partial class DiskCalls(TimeProvider time, ILogger logger)
 {
     public static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(15);
 
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(2);
+
     // The latest call to each disk, by path. An abandoned call may still be running, and its disk is skipped until it returns.
     private readonly ConcurrentDictionary<string, Task> _calls = new(StringComparer.Ordinal);
 
@@ -73,6 +75,12 @@ internal sealed partial class DiskCalls(TimeProvider time, ILogger logger)
             Interlocked.Increment(ref steps);
         }
     }
+
+    /// <summary>Waits for abandoned work, which still uses its files until its next step. Gives up on a disk that hangs.</summary>
+    public async Task DrainAsync() =>
+        await Task.WhenAll(_calls.Values)
+            .WaitAsync(Deadlines.Scale(DrainTimeout), TimeProvider.System)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     [LoggerMessage(
         EventId = 4953,

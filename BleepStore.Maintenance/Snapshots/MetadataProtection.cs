@@ -402,6 +402,9 @@ internal sealed class MetadataProtection : IMetadataHistory, IChangeGate, IAsync
         _history = null;
     }
 
+    /// <summary>Waits until a canceled snapshot has closed the database and deleted its files.</summary>
+    public Task DrainAsync() => _calls.DrainAsync();
+
     public ValueTask DisposeAsync() => _log?.DisposeAsync() ?? ValueTask.CompletedTask;
 
     // Each attempt begins a new segment, so attempts that cannot succeed would use up the log's reserve.

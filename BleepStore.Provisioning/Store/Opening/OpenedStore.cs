@@ -64,6 +64,9 @@ internal sealed record OpenedStore(
             await tier.DisposeAsync();
         }
 
+        // A snapshot that the shutdown canceled must end while the database and the disks are still locked.
+        await (Protection?.DrainAsync() ?? Task.CompletedTask);
+
         // The metadata commits until it is closed, and its log is on the disks.
         if (Protection is not null)
         {

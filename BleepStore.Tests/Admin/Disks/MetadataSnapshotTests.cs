@@ -350,6 +350,36 @@ public sealed class MetadataSnapshotTests
         }
     }
 
+    [Fact]
+    public async Task A_shutdown_waits_until_a_canceled_snapshot_has_left_the_disk()
+    {
+        var calls = new DiskCalls(new FakeTimeProvider(), NullLogger.Instance);
+        using var stopping = new CancellationTokenSource();
+        using var step = new ManualResetEventSlim();
+        var entered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var left = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var token = Token;
+        var call = calls.TryRunAsync(Disk(1, "a"), Write, stopping.Token);
+        await entered.Task;
+        await stopping.CancelAsync();
+        await Should.ThrowAsync<OperationCanceledException>(() => call);
+
+        var drained = calls.DrainAsync();
+
+        drained.IsCompleted.ShouldBeFalse();
+        step.Set();
+        await drained;
+        left.Task.IsCompleted.ShouldBeTrue();
+
+        void Write(Action onProgress)
+        {
+            entered.SetResult();
+            step.Wait(token);
+            left.SetResult();
+            onProgress();
+        }
+    }
+
     private static MetadataDisk Disk(int number, string device) =>
         new(
             new DiskId((uint)number),
