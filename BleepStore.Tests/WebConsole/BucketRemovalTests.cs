@@ -96,6 +96,7 @@ public sealed class BucketRemovalTests(ConsoleFixture bed) : ConsoleTest(bed)
         await Button("Empty: Contents").ClickAsync();
         await Dialog.GetByLabel($"Type {name} to confirm").FillAsync(name);
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Empty the bucket" }).ClickAsync();
+        await Page.GetByRole(AriaRole.Heading, new() { Name = "1 task had errors" }).WaitForAsync();
         await Page.GetByText("1 failed", new() { Exact = true }).ClickAsync();
         await Page.GetByRole(AriaRole.Region, new() { Name = "Progress" }).GetByText("kept.txt").WaitForAsync();
         (await S3.ListObjectsV2Async(new() { BucketName = name }, Token))

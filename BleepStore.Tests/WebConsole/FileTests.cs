@@ -159,7 +159,10 @@ public sealed class FileTests(ConsoleFixture bed) : ConsoleTest(bed)
         var link = Dialog.Last.GetByLabel("Link", new() { Exact = true });
         await Assertions
             .Expect(link)
-            .ToHaveValueAsync(new Regex("X-Amz-Expires=604800", RegexOptions.None, TestTimeout.Limit));
+            .ToHaveValueAsync(
+                new Regex("X-Amz-Expires=604800", RegexOptions.None, TestTimeout.Limit),
+                new() { Timeout = (float)TestTimeout.Limit.TotalMilliseconds }
+            );
         using var anybody = new HttpClient();
         (await anybody.GetStringAsync(await link.InputValueAsync(), Token)).ShouldBe("shared");
 

@@ -19,6 +19,7 @@ public sealed class UploadTests(ConsoleFixture bed) : ConsoleTest(bed)
         Write("trip/inner/two.txt", "22");
         await OpenBucketAsync("2024/");
         await Page.GetByLabel("Folder to upload").SetInputFilesAsync(Path.Combine(_disk.FullName, "trip"));
+        await Page.GetByLabel("Progress").Locator("li.done").GetByText("3 B uploaded").WaitForAsync();
         await Row("trip").WaitForAsync();
         await Page.GetByLabel("Files to upload").SetInputFilesAsync([Write("a & b.txt", "333"), Write("c.txt", "4")]);
         await Row("a & b.txt").WaitForAsync();

@@ -105,6 +105,7 @@ public sealed class UsersTests(ConsoleFixture bed) : ConsoleTest(bed)
         await Button("Actions for a.txt").ClickAsync();
         await Page.GetByRole(AriaRole.Menuitem, new() { Name = "Delete" }).ClickAsync();
         await Button("Undo").ClickAsync();
+        await Page.GetByText("a.txt restored").WaitForAsync();
         await Row("a.txt").WaitForAsync();
         (await ReadAsync("a.txt")).ShouldBe("kept");
         (await S3.ListVersionsAsync(Bucket, Token)).Versions.Count.ShouldBe(3);
