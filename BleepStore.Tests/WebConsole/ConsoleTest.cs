@@ -181,7 +181,8 @@ public abstract class ConsoleTest(ConsoleFixture bed) : IAsyncLifetime
     /// <summary>The test's bucket in the bucket list, which also contains those of all other tests.</summary>
     protected async Task<ILocator> FindBucketAsync()
     {
-        await Page.SetViewportSizeAsync(1280, 8000);
+        // The list renders only the rows in view.
+        await Page.GetByLabel("Find buckets").FillAsync(Bucket[5..]);
         var link = Page.GetByRole(AriaRole.Link, new() { Name = Bucket, Exact = true });
         await link.WaitForAsync();
         return link;
