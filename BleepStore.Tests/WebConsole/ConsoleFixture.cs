@@ -33,6 +33,9 @@ public sealed class ConsoleFixture : IAsyncDisposable
     /// <summary>A name for the loopback address at which pages are not secure contexts.</summary>
     public const string InsecureHost = "console.test";
 
+    /// <summary>The collection of the tests that copy or paste. All contexts of the browser share one clipboard.</summary>
+    public const string Clipboard = "Clipboard";
+
     private ServerProcessOptions Options =>
         new()
         {

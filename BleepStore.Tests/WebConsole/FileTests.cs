@@ -10,6 +10,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Tests previewing, editing and sharing a file.</summary>
+[Collection(ConsoleFixture.Clipboard)]
 [Part(Parts.Clients)]
 public sealed class FileTests(ConsoleFixture bed) : ConsoleTest(bed)
 {

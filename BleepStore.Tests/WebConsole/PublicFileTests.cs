@@ -3,6 +3,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Copying a public file's URL, and renaming or moving what the bucket policy makes public.</summary>
+[Collection(ConsoleFixture.Clipboard)]
 [Part(Parts.Clients)]
 public sealed class PublicFileTests(ConsoleFixture fixture) : ConsoleTest(fixture)
 {

@@ -8,6 +8,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>No action loses or exposes data without a question, and every control works with the mouse.</summary>
+[Collection(ConsoleFixture.Clipboard)]
 [Part(Parts.Clients)]
 public sealed class SafeActionTests(ConsoleFixture fixture) : ConsoleTest(fixture)
 {
