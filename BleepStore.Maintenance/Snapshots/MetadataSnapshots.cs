@@ -253,7 +253,7 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
         }
 
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(abort);
-        var update = UpdateAsync(timeout.Token);
+        var update = TakeLastAsync(timeout.Token);
         try
         {
             await _time.WaitAsync(update, Max(_settings.ShutdownTimeout, RetryPause), abort);
@@ -301,6 +301,13 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
         );
 
     private static TimeSpan Max(TimeSpan first, TimeSpan second) => first > second ? first : second;
+
+    // Stopping the job may have canceled a snapshot, whose disks reject another one until it has ended.
+    private async Task TakeLastAsync(CancellationToken cancellationToken)
+    {
+        await _protection.DrainAsync().WaitAsync(cancellationToken);
+        await UpdateAsync(cancellationToken);
+    }
 
     private Task RefreshLogAsync(CancellationToken cancellationToken) =>
         _protection.Log is { } log
