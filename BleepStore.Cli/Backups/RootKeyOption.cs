@@ -25,7 +25,7 @@ internal sealed class RootKeyOption(string description)
 
         try
         {
-            var text = File.ReadAllText(file).Trim();
+            var text = ConfigurationText.Read(file);
             _ = RootKeySources.ParseSaved(text, $"the file {file}");
             return text;
         }

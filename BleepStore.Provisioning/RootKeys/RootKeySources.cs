@@ -32,16 +32,23 @@ internal static class RootKeySources
     /// <exception cref="RootKeyException">The text is neither.</exception>
     public static RootKey ParseSaved(string text, string source)
     {
-        var secret = text.Trim();
+        var secret = text.TrimEnd('\r', '\n');
         if (secret.Length < ClusterOptions.MinSecretLength)
         {
             return RootKey.Parse(secret, source);
         }
 
+        // Surrounding spaces are part of a cluster's secret, unless they were added when it was saved.
         var derived = RootKey.Parse(ClusterNode.DeriveRootKey(secret), source);
-        if (secret.Length == 2 * RootKey.SizeBytes && secret.All(char.IsAsciiHexDigit))
+        var trimmed = secret.Trim();
+        if (trimmed.Length >= ClusterOptions.MinSecretLength)
         {
-            derived.RotateTo(RootKey.Parse(secret, source));
+            derived.AddPrevious(RootKey.Parse(ClusterNode.DeriveRootKey(trimmed), source));
+        }
+
+        if (trimmed.Length == 2 * RootKey.SizeBytes && trimmed.All(char.IsAsciiHexDigit))
+        {
+            derived.RotateTo(RootKey.Parse(trimmed, source));
         }
 
         return derived;

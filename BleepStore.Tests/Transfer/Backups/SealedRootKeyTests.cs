@@ -152,6 +152,7 @@ public sealed class SealedRootKeyTests : RestoreScenario
     [Theory]
     [InlineData("c3c3c3c3c3c3c3c3c3c3c3c3c3c3c3c3c3c3c3c3c3c3c3c3c3c3c3c3c3c3c3c3")]
     [InlineData("a cluster secret need not be hexadecimal")]
+    [InlineData("the trailing space is part of this cluster secret ")]
     public async Task The_secret_of_a_cluster_serves_as_its_saved_key(string secret)
     {
         Original.Variables[EncryptionOptions.RootKeyVariable] = BleepStore.Cluster.ClusterNode.DeriveRootKey(secret);
@@ -167,6 +168,27 @@ public sealed class SealedRootKeyTests : RestoreScenario
 
         await other.ShouldHaveAsync("secret", Body);
         await ShouldRestoreAsync(AddHost("new"), saved);
+    }
+
+    [Fact]
+    public void A_space_that_was_added_to_the_saved_secret_of_a_cluster_is_ignored()
+    {
+        var key = RootKey.Parse(BleepStore.Cluster.ClusterNode.DeriveRootKey(Secret), "the cluster");
+
+        RootKeySources.ParseSaved(Secret + " \r\n", "the file").Ids.ShouldContain(key.Id);
+    }
+
+    [Fact]
+    public async Task A_saved_key_that_is_not_text_is_rejected_with_the_name_of_its_file()
+    {
+        await StartAsync(Secret);
+        await BackUpAsync(Original);
+        var file = PathOf("saved");
+        await File.WriteAllBytesAsync(file, System.Text.Encoding.Unicode.GetBytes(Secret), Token);
+
+        var output = await ExpectAsync(AddHost("new"), ExitCodes.Usage, "restore", Target, "--root-key", file);
+
+        output.ShouldContain($"{file}: the file contains invalid bytes or a NUL character");
     }
 
     [Fact]
