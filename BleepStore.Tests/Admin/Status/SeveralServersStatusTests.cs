@@ -108,20 +108,31 @@ public sealed class SeveralServersStatusTests
             && found.Any(finding => finding.Code == "settings_rolling_out")
         );
         (await second.RunSuccessfullyAsync("status", "--wait", "--timeout", StatusProbe.WaitLimit)).ShouldMatch(
-            "Restart +Safe, one server at a time"
+            "Restart +Safe, one server at a time",
+            "Neither a failed backup nor a setting that differs may block a restart."
         );
 
         // Each change must show in the very next status, because an operator restarts a server on its word.
         onDisk!.Set("server.port", "mistyped");
-        var name = (await ReadNextAsync(StatusKinds.RestartWouldFail)).Servers.ShouldHaveSingleItem();
-        disguise.OmitsReport = true;
-        (await ReadNextAsync(StatusKinds.ServerUnknown)).BlocksRestart.ShouldBeFalse();
-        disguise.IsSilent = true;
-        var view = await first.Server.ReadOverviewAsync();
-        view.Findings!.Single(finding => finding.Code == "server_unresponsive").BlocksRestart.ShouldBeTrue();
-        view.Findings!.First(finding => finding.Code == "settings_rolling_out").Message.ShouldContain(name);
+        var failing = Get(await ReadNextAsync(), "restart_would_fail", "the other server has a mistyped port");
+        var name = failing.Servers.ShouldHaveSingleItem("Only one server has the mistyped port.");
 
-        async Task<StatusFinding> ReadNextAsync(StatusKind kind)
+        disguise.OmitsReport = true;
+        var unknown = Get(await ReadNextAsync(), "server_unknown", "the other server's heartbeats have no report");
+        unknown.BlocksRestart.ShouldBeFalse("A server that still sends heartbeats must not block a restart.");
+
+        disguise.IsSilent = true;
+        var findings = (await first.Server.ReadOverviewAsync()).Findings;
+        var unresponsive = Get(findings, "server_unresponsive", "the other server sends no heartbeats");
+        unresponsive.BlocksRestart.ShouldBeTrue("A silent server must block a restart.");
+        Get(findings, "settings_rolling_out", "a silent server has another setting").Message.ShouldContain(name);
+
+        static StatusFinding Get(StatusFinding[] found, string code, string situation) =>
+            found
+                .FirstOrDefault(finding => finding.Code == code)
+                .ShouldNotBeNull($"Expected {code}, because {situation}: {string.Join<StatusFinding>('\n', found)}");
+
+        async Task<StatusFinding[]> ReadNextAsync()
         {
             var reading = first.Server.ReadOverviewAsync();
             await TestTimeout.UntilAsync(() =>
@@ -129,7 +140,7 @@ public sealed class SeveralServersStatusTests
                 second.Server.Services.GetRequiredService<Heartbeat>().SendNow();
                 return reading.IsCompleted;
             });
-            return (await reading).Findings!.Single(finding => finding.Code == kind.Code);
+            return (await reading).Findings;
         }
     }
 
