@@ -8,11 +8,13 @@ namespace BleepStore.Events.Delivery;
 internal sealed class TargetAccess(DeliverySettings settings, Func<string, string, bool> identifies, string? rootId)
 {
     /// <summary>
-    /// Returns true if the account may not add a rule, because the target has no list. Such a target still delivers for every stored rule,
-    /// so this must hold even for a request that skips validation.
+    /// Returns true if the account may not add a rule, even in a request that skips validation. A target without a list delivers for every
+    /// stored rule, so a rule that a list only mutes would take effect as soon as the operator removes that list.
     /// </summary>
     public bool IsReserved(string target, string accountId) =>
-        rootId is not null && accountId != rootId && !settings.TargetAccounts.ContainsKey(target);
+        rootId is not null
+        && accountId != rootId
+        && !(settings.TargetAccounts.ContainsKey(target) && Allows(target, accountId));
 
     /// <summary>
     /// Returns true if the account's buckets may send events to a target. <paramref name="route"/> is the target's name, optionally

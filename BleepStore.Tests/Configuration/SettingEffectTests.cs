@@ -123,8 +123,9 @@ public sealed class SettingEffectTests
     [InlineData("hook", null, "true", 400)]
     [InlineData("future", null, "true", 400)]
     [InlineData("queue", null, "false", 400)]
+    [InlineData("hook", "root", "true", 400)]
     [InlineData("hook", "*", "false", 200)]
-    public async Task Only_the_root_account_can_add_a_rule_for_an_event_target_without_a_list(
+    public async Task Only_the_root_account_and_the_listed_accounts_can_add_a_rule_for_an_event_target(
         string target,
         string? accounts,
         string skipsValidation,
