@@ -8,9 +8,12 @@ namespace BleepStore.Configuration;
 /// <summary>Refuses a configuration in which an empty value, or the side effect of another setting, leaves a protection off (ADR 106).</summary>
 internal static class MissingProtections
 {
-    // The keys and sections whose default protects less than another value can.
+    // The keys and sections whose default protects less than another value can, or puts the store in the working directory.
     private static readonly string[] Keys =
     [
+        "data",
+        "metadata.sqlite.path",
+        "storage.local.root_dir",
         "server.tls",
         "server.admin_port",
         "server.public_acls",
@@ -83,7 +86,8 @@ internal static class MissingProtections
         foreach (var (key, variable) in ListEmptyVariables(options, settings, environment))
         {
             var isReplaced = hasRootKey && key == "encryption.root_key_file";
-            var isMissing = IsProtective(key) && IsInUse(key, settings) && !HasValue(key, settings) && !isReplaced;
+            var isNeeded = IsProtective(key) && IsInUse(key, options, settings);
+            var isMissing = isNeeded && !HasValue(key, settings) && !isReplaced;
             if (isMissing || FallsBackToAllInterfaces(key, settings))
             {
                 settings.AddRefusal(
@@ -155,6 +159,8 @@ internal static class MissingProtections
         {
             MinioSettings.OriginsVariable => "server.cors_default_origins",
             MinioSettings.AutoEncryptionVariable => "encryption.default",
+            "MINIO_ADDRESS" => "server.host",
+            "MINIO_VOLUMES" => "data",
             "MINIO_BROWSER" => "console.enabled",
             "MINIO_IDENTITY_LDAP_GROUP_SEARCH_BASE_DN" => "auth.ldap.group_base_dn",
             "MINIO_IDENTITY_LDAP_GROUP_SEARCH_FILTER" => "auth.ldap.group_filter",
@@ -178,9 +184,11 @@ internal static class MissingProtections
     }
 
     // A template often passes the variables of features that are off.
-    private static bool IsInUse(string key, SettingReader settings) =>
+    private static bool IsInUse(string key, BleepStoreOptions options, SettingReader settings) =>
         key.Split('.') switch
         {
+            ["data"] or ["metadata", "sqlite", "path"] => UsesDefaultDirectory(options, settings),
+            ["storage", "local", "root_dir"] => UsesDefaultDirectory(options, settings),
             ["auth", "ldap", ..] => HasValue("auth.ldap.servers", settings),
             [.. var storage, var backend, "prefix"] => settings.Has(string.Join('.', storage) + ".backend", backend),
             ["storage", "memory", ..] => settings.Has("storage.backend", "memory"),
@@ -189,6 +197,19 @@ internal static class MissingProtections
             ["queue", var kind, _, ..] => IsQueueBackend(kind, settings),
             _ => true,
         };
+
+    // In a container, that directory is lost with the container unless it is the volume.
+    private static bool UsesDefaultDirectory(BleepStoreOptions options, SettingReader settings)
+    {
+        var hasMetadata =
+            (options.Metadata.IsOnDisk || options.Cluster is not null)
+            && AreUnset("metadata.sqlite.path", "metadata.local.root_dir", "cluster.data_dir");
+        var hasObjects =
+            options.Storage.Backend == StorageBackend.Local && AreUnset("storage.local.root_dir", "storage.disks");
+        return AreUnset("data") && (hasMetadata || hasObjects);
+
+        bool AreUnset(params string[] keys) => Array.TrueForAll(keys, key => settings.FindOriginBelow(key) is null);
+    }
 
     private static bool IsQueueBackend(string kind, SettingReader settings) =>
         kind.Equals(settings.ValueOf("queue.backend"), StringComparison.OrdinalIgnoreCase);
