@@ -63,7 +63,7 @@ internal static partial class UnknownVariables
             if (IsPlaceholder(value) && IsInEffect(name, settings))
             {
                 yield return (
-                    $"{name} contains a placeholder, which is expanded only in the configuration file. Set the variable to the value itself.",
+                    $"{name} contains a placeholder that was not expanded. Set the variable to the value itself.",
                     IsRefusal: true
                 );
             }
@@ -77,9 +77,8 @@ internal static partial class UnknownVariables
     /// <summary>Returns true if the name has the form of a variable that Kubernetes or Docker injects for a service.</summary>
     public static bool IsServiceVariable(string name) => ServiceVariable().IsMatch(name);
 
-    // A policy variable such as ${aws:username} is no placeholder.
-    private static bool IsPlaceholder(string value) =>
-        value.StartsWith("${", StringComparison.Ordinal) && MatchesPlaceholder(value);
+    // A policy variable such as ${aws:username} is no placeholder. Kubernetes leaves $(NAME) as it is if that variable is not defined.
+    private static bool IsPlaceholder(string value) => value is ['$', '{' or '(', ..] && MatchesPlaceholder(value);
 
     // An ordinary start must not load the assembly for regular expressions.
     [MethodImpl(MethodImplOptions.NoInlining)]
@@ -206,7 +205,7 @@ internal static partial class UnknownVariables
     private static partial Regex ServiceVariable();
 
     [GeneratedRegex(
-        @"^\$\{(?!root_account\})[A-Za-z_][A-Za-z0-9_]*(:?[-?+].*)?\}\z",
+        @"^\$(\{(?!root_account\})[A-Za-z_][A-Za-z0-9_]*(:?[-?+].*)?\}|\([A-Za-z_][A-Za-z0-9_]*\))\z",
         RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture,
         matchTimeoutMilliseconds: 1000
     )]

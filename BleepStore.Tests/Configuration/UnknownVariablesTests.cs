@@ -62,10 +62,12 @@ public sealed class UnknownVariablesTests
         Warnings([.. names.Select(name => (name, "1"))]).ShouldBeEmpty();
     }
 
-    [Fact]
-    public void An_unexpanded_placeholder_is_an_error() =>
+    [Theory]
+    [InlineData("${S3_SECRET_KEY}")]
+    [InlineData("$(S3_SECRET_KEY)")]
+    public void An_unexpanded_placeholder_is_an_error(string value) =>
         Should
-            .Throw<ConfigurationException>(() => Warnings(("BLEEPSTORE__AUTH__SECRET_KEY", "${S3_SECRET_KEY}")))
+            .Throw<ConfigurationException>(() => Warnings(("BLEEPSTORE__AUTH__SECRET_KEY", value)))
             .Lines.ShouldHaveSingleItem()
             .ShouldStartWith("BLEEPSTORE__AUTH__SECRET_KEY contains a placeholder");
 
