@@ -151,6 +151,15 @@ internal static class ConfigurationLoader
         builder.Add(new FixedSource(EnvironmentSettings.ReadDefaults(environment)));
         builder.Add(new FixedSource(EnvironmentSettings.ReadAddresses(environment)));
         var defaults = ((IConfigurationRoot)configuration).Providers.ToArray();
+
+        // A --certs-dir without a certificate hides MinIO's default certificate, but must not turn off the server's own TLS settings.
+        var blankTls = flags
+            .Where(flag => flag is { Key: "server:tls:cert" or "server:tls:key", Value.Value: "" })
+            .ToDictionary(StringComparer.OrdinalIgnoreCase);
+        var otherFlags = flags
+            .Where(flag => !blankTls.ContainsKey(flag.Key))
+            .ToDictionary(StringComparer.OrdinalIgnoreCase);
+        builder.Add(new FixedSource(blankTls));
         file ??= File.Exists(DefaultFile) ? DefaultFile : null;
         if (file is not null)
         {
@@ -159,7 +168,7 @@ internal static class ConfigurationLoader
         }
 
         builder.Add(new FixedSource(EnvironmentSettings.Read(environment)));
-        builder.Add(new FixedSource(flags));
+        builder.Add(new FixedSource(otherFlags));
         if (!"minio".Equals(configuration["server:compatibility"], StringComparison.OrdinalIgnoreCase))
         {
             return Read(new SettingReader(configuration), environment) with { ConfigurationFile = file };

@@ -172,13 +172,18 @@ internal sealed class ServerCommand(CommandBuilder cli)
     // that the server does not fall back to a certificate in ~/.minio/certs.
     private void AddCertificate(Dictionary<string, SourcedValue> flags, string directory, string origin)
     {
-        var exists = File.Exists(Path.Join(directory, MinioSettings.CertificateFile));
+        if (directory.Length == 0)
+        {
+            throw new ConfigurationException($"{origin} is empty. Name the directory, or remove the flag.");
+        }
+
+        var exists = MinioSettings.MayHaveCertificate(directory);
         flags["server:tls:cert"] = new(exists ? Path.Join(directory, MinioSettings.CertificateFile) : "", origin);
         flags["server:tls:key"] = new(exists ? Path.Join(directory, MinioSettings.KeyFile) : "", origin);
         if (!exists)
         {
             cli.Errors.WriteLine(
-                $"bleepstore: warning: {directory} ({origin}) has no readable {MinioSettings.CertificateFile}, so TLS is off."
+                $"bleepstore: warning: {directory} ({origin}) has no {MinioSettings.CertificateFile}, so TLS is off unless server.tls is set."
             );
         }
     }

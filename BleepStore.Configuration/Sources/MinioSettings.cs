@@ -84,6 +84,7 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
         if (flags.GetValueOrDefault("server:compatibility").Origin == DefaultOrigin)
         {
             AddDefaults(flags);
+            RejectUnusedCertificate();
         }
 
         return _values;
@@ -124,6 +125,20 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
             $"{volume.Origin} = {volume.Value}: must be one local directory. For erasure coding, list the drives in storage.disks (docs/deploy/disks.md). "
                 + "To copy data from MinIO, run bleepstore import."
         );
+
+    /// <summary>Returns false only if a directory certainly has no certificate. One that this user cannot read must not turn off TLS.</summary>
+    public static bool MayHaveCertificate(string directory)
+    {
+        try
+        {
+            _ = File.GetAttributes(Path.Join(directory, CertificateFile));
+            return true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return e is not (FileNotFoundException or DirectoryNotFoundException);
+        }
+    }
 
     private void AddKeys()
     {
@@ -264,6 +279,24 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
         {
             AddDefault("server:tls:cert", new(Path.Join(certificates, CertificateFile), DefaultOrigin));
             AddDefault("server:tls:key", new(Path.Join(certificates, KeyFile), DefaultOrigin));
+        }
+    }
+
+    // MinIO's systemd unit turns MINIO_OPTS into flags. A unit that only loads the same variables would serve plain HTTP.
+    private void RejectUnusedCertificate()
+    {
+        var directory = _variables
+            .Peek("MINIO_OPTS")
+            ?.Replace('=', ' ')
+            .Split(' ', StringSplitOptions.RemoveEmptyEntries)
+            .SkipWhile(word => word is not ("--certs-dir" or "-S"))
+            .ElementAtOrDefault(1);
+        var hasTls = isSet("server:tls") || _values.ContainsKey("server:tls:cert");
+        if (directory is not null && !hasTls && MayHaveCertificate(directory))
+        {
+            throw new ConfigurationException(
+                $"the variable MINIO_OPTS has no effect, so the server would use plain HTTP. Add '--certs-dir {directory}' to the command line."
+            );
         }
     }
 

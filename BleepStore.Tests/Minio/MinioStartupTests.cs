@@ -227,12 +227,33 @@ public sealed class MinioStartupTests : IDisposable
         Load("--certs-dir", _directory.Path).Server.IsTls.ShouldBeFalse();
     }
 
+    [Fact]
+    public void A_directory_without_a_certificate_does_not_turn_off_the_TLS_of_other_settings()
+    {
+        _variables["BLEEPSTORE__SERVER__TLS__CERT"] = "cert.pem";
+        _variables["BLEEPSTORE__SERVER__TLS__KEY"] = "key.pem";
+
+        Load("--certs-dir", _directory.Path).Server.IsTls.ShouldBeTrue();
+    }
+
+    [Fact]
+    public void A_certificate_that_only_MINIO_OPTS_names_is_an_error()
+    {
+        _variables["MINIO_OPTS"] = $"--console-address :9001 --certs-dir={_directory.Path}";
+        Load().Server.IsTls.ShouldBeFalse();
+        File.WriteAllText(_directory.Join("public.crt"), "");
+
+        Should.Throw<ConfigurationException>(() => Load()).Message.ShouldContain("MINIO_OPTS");
+        Load("--certs-dir", _directory.Path).Server.IsTls.ShouldBeTrue();
+    }
+
     [Theory]
     [InlineData("one local directory", "", "", "/a", "/b")]
     [InlineData("one local directory", "", "", "/data{1...4}")]
     [InlineData("one local directory", "MINIO_VOLUMES", "http://node1/data")]
     [InlineData("--address = 9000: must be an address", "", "", "--address", "9000")]
     [InlineData("(--address): must be a port", "", "", "--address", ":http")]
+    [InlineData("--certs-dir is empty", "", "", "--certs-dir", "")]
     [InlineData("not supported", "", "", "--sftp=address=:8022")]
     [InlineData("MINIO_ROOT_USER is set alone", "MINIO_ROOT_PASSWORD", "")]
     [InlineData("(MINIO_ROOT_PASSWORD): must be 8 to", "MINIO_ROOT_PASSWORD", "hidden")]
