@@ -32,6 +32,8 @@ internal static class MinioProtections
         {
             ["API", "ROOT", "ACCESS"] when !MinioVariables.IsOn(variables.Peek(name)) =>
                 "The root credentials always work, so give them a long random secret that no client has",
+            ["WORM"] when !MinioVariables.IsOff(variables.Peek(name)) =>
+                "Give each bucket Object Lock with a default retention (docs/use/versioning.md)",
             ["POLICY", "PLUGIN" or "OPA", "URL"] when !IsTurnedOff(name, variables) => Policies,
             ["IAM", "OPA", "URL"] => Policies,
             ["IDENTITY", "PLUGIN", "URL"] when !IsTurnedOff(name, variables) =>

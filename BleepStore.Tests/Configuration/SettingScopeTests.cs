@@ -182,6 +182,8 @@ public sealed class SettingScopeTests
     [Theory]
     [InlineData("MINIO_API_ROOT_ACCESS=off", true)]
     [InlineData("MINIO_API_ROOT_ACCESS=on", false)]
+    [InlineData("MINIO_WORM=on", true)]
+    [InlineData("MINIO_WORM=off", false)]
     [InlineData("MINIO_POLICY_PLUGIN_URL=http://127.0.0.1:1", true)]
     [InlineData("MINIO_POLICY_OPA_URL=http://127.0.0.1:1", true)]
     [InlineData("MINIO_IDENTITY_PLUGIN_URL=http://127.0.0.1:1", true)]
