@@ -29,7 +29,7 @@ internal static class NewStoreChecks
     public static void RequireFirstStart(ClusterSettings cluster, IReadOnlyDictionary<string, string> variables)
     {
         const string Variable = EnvironmentSettings.NewClusterVariable;
-        if (!"true".Equals(variables.FindVariable(Variable), StringComparison.OrdinalIgnoreCase))
+        if (!IsFirstStart(variables))
         {
             throw new CommandException(
                 ExitCodes.Usage,
@@ -39,6 +39,12 @@ internal static class NewStoreChecks
             );
         }
     }
+
+    /// <summary>Returns true if <see cref="RequireFirstStart"/> would stop the node, unless a former cluster contacts it first.</summary>
+    public static bool MayNeedFirstStart(BleepStoreOptions options, IReadOnlyDictionary<string, string> variables) =>
+        options.Cluster is { UsesDatabase: false, Etcd: null, Discovery: null, Others.IsEmpty: true }
+        && !IsFirstStart(variables)
+        && IsNew(options);
 
     /// <summary>Refuses a directory whose drive is not mounted.</summary>
     /// <param name="findProblem">Returns the reason why a directory looks unmounted, or null.</param>
@@ -87,6 +93,12 @@ internal static class NewStoreChecks
             );
         }
     }
+
+    private static bool IsFirstStart(IReadOnlyDictionary<string, string> variables) =>
+        "true".Equals(
+            variables.FindVariable(EnvironmentSettings.NewClusterVariable),
+            StringComparison.OrdinalIgnoreCase
+        );
 
     private static bool IsNfsOrSmb(string kind) =>
         kind.ToLowerInvariant() is ['n', 'f', 's', ..] or ['s', 'm', 'b', ..] or "cifs";

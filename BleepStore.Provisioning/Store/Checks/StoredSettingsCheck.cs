@@ -1,6 +1,7 @@
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
+using BleepStore.Configuration.Sources;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Accounts;
@@ -11,6 +12,8 @@ namespace BleepStore.Provisioning.Store;
 /// <summary>Runs the checks of startup that need the store, for <c>config check</c>. It reads only a stopped store on local disks.</summary>
 internal static class StoredSettingsCheck
 {
+    private const string BucketCheck = "whether the declared buckets can get their settings";
+
     /// <summary>Returns the names of the checks that could not run, because the store could not be read.</summary>
     /// <exception cref="ConfigurationException">The configuration does not fit the store.</exception>
     /// <exception cref="CommandException">The server would not create the store.</exception>
@@ -20,9 +23,10 @@ internal static class StoredSettingsCheck
         CancellationToken cancellationToken
     )
     {
+        string[] withoutStore = options.Server.DeclaredBuckets.IsEmpty ? [] : [BucketCheck];
         if (options.Metadata.Engine == MetadataEngine.Memory)
         {
-            return [];
+            return withoutStore;
         }
 
         try
@@ -30,7 +34,14 @@ internal static class StoredSettingsCheck
             NewStoreChecks.Require(options);
             if (options.Metadata.IsOnDisk && StartupChecks.IsMissing(options.Metadata.DatabaseFile.Path))
             {
-                return [];
+                return withoutStore;
+            }
+
+            if (NewStoreChecks.MayNeedFirstStart(options, variables))
+            {
+                var firstStart =
+                    $"whether this node, which has no data and no peers, needs {EnvironmentSettings.NewClusterVariable}=true";
+                return [firstStart, .. withoutStore];
             }
 
             if (
@@ -119,7 +130,7 @@ internal static class StoredSettingsCheck
 
         if (!options.Server.DeclaredBuckets.IsEmpty)
         {
-            yield return "whether the declared buckets can get their settings";
+            yield return BucketCheck;
         }
     }
 }

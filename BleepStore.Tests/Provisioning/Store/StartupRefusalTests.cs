@@ -56,6 +56,15 @@ public sealed class StartupRefusalTests : IDisposable
     }
 
     [Theory]
+    [InlineData("server: {buckets: [{name: files, versioning: true}]}", "declared buckets")]
+    [InlineData(
+        "cluster: {enabled: true, secret: 0123456789abcdef0123456789abcdef, node_id: a, advertise_addr: 'a:1'}",
+        "BLEEPSTORE_NEW_CLUSTER=true"
+    )]
+    public async Task The_check_names_what_it_cannot_decide_before_the_first_start(string yaml, string check) =>
+        (await CheckAsync(yaml)).ShouldHaveSingleItem().ShouldContain(check);
+
+    [Theory]
     [InlineData("encryption: sse-s3", "encryption")]
     [InlineData("policy: {Version: '2012-10-17', Statement: [" + Deny + "]}", "policy")]
     [InlineData("policy: {Version: '2012-10-17', Statement: [" + Allow + "]}", null)]
