@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using BleepStore.Common;
 using BleepStore.Storage.CloudCredentials;
 
 namespace BleepStore.Configuration.Sources;
@@ -131,12 +132,11 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
     {
         try
         {
-            _ = File.GetAttributes(Path.Join(directory, CertificateFile));
-            return true;
+            return StrictPath.Exists(Path.Join(directory, CertificateFile));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return e is not (FileNotFoundException or DirectoryNotFoundException);
+            return true;
         }
     }
 
