@@ -44,6 +44,7 @@ internal sealed class BucketPlanner(
                 entry.Skipped.Select(setting => new SkippedSetting(entry.Name, setting.Key, setting.Value))
             );
             CheckEventTargets(entry);
+            CheckUnsentEvents(entry, bucket);
             CheckTransitions(entry);
             var declared = CheckCompression(entry);
             if (bucket is null)
@@ -300,6 +301,31 @@ internal sealed class BucketPlanner(
                 );
             }
         }
+    }
+
+    // As in a request, what the bucket already has passes, so that an export still applies to its own store.
+    private void CheckUnsentEvents(DeclaredBucket declared, BucketRecord? bucket)
+    {
+        var document = NotificationConfiguration.Document;
+        if (declared.Settings.Configurations.GetValueOrDefault(document.Name) is not { } text)
+        {
+            return;
+        }
+
+        var stored = bucket is null ? null : document.Find(bucket);
+        var known = ListUnsent(stored ?? NotificationConfiguration.Default);
+        foreach (var unsent in ListUnsent(document.Read(text)).Except(known, StringComparer.Ordinal))
+        {
+            plan.Errors.Add(
+                $"{scope.Describe(declared.Entry + ".notifications")}: this server never sends {unsent}. Remove that part from bucket {declared.Name}."
+            );
+        }
+    }
+
+    private static IEnumerable<string> ListUnsent(NotificationConfiguration configuration)
+    {
+        var events = configuration.Targets.Where(NotificationEvents.IsSilent).SelectMany(rule => rule.Events);
+        return configuration.EventBridge ? events.Append("events to EventBridge") : events;
     }
 
     /// <summary>Returns the bucket without its compression if the storage backend does not support it.</summary>

@@ -99,6 +99,23 @@ public sealed class StartupRefusalTests : IDisposable
             $"server: {{buckets: [{{name: files, public_access_block: true, policy: {{Version: '2012-10-17', Statement: [{statements}]}} }}]}}";
     }
 
+    [Theory]
+    [InlineData("EventBridgeConfiguration: {}", "events to EventBridge")]
+    [InlineData(
+        "QueueConfigurations: [{QueueArn: 'arn:aws:sqs:us-east-1:000000000000:hook', Events: ['s3:IntelligentTiering']}]",
+        "s3:IntelligentTiering"
+    )]
+    public async Task A_declared_notification_that_is_never_sent_is_an_error(string rules, string unsent)
+    {
+        const string Target =
+            "queue: {targets: [{name: hook, type: webhook, url: 'http://127.0.0.1:1/', allow_private: true}]}\n";
+        var yaml = Target + "server: {buckets: [{name: files, notifications: {" + rules + "}}]}";
+
+        var error = await Should.ThrowAsync<ConfigurationException>(() => RunAsync(yaml));
+
+        error.Message.ShouldContain("never sends " + unsent);
+    }
+
     [Fact]
     public void No_store_is_created_on_an_unmounted_drive_unless_a_file_allows_it()
     {
