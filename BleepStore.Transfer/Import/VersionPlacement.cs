@@ -20,14 +20,16 @@ internal sealed class VersionPlacement(
     private const long Gap = 16;
 
     private readonly HashSet<long> _taken = [.. target.Select(stored => stored.Order)];
-    private readonly List<StoredVersion> _writtenHere = unmatched.FindAll(stored =>
-        stored is { Mark: null, IsExpiryMarker: false } && !KeptVersions.IsKept(stored.VersionId)
-    );
+    private readonly List<StoredVersion> _writtenHere = unmatched.FindAll(IsWrittenHere);
 
     /// <summary>Sets the order of each plan that has none.</summary>
     /// <param name="plans">The source's versions, newest first.</param>
     public void Assign(List<VersionPlan> plans)
     {
+        // A client's null version has the ID of the source's null version, so it is not among the unmatched ones.
+        _writtenHere.AddRange(
+            plans.Where(plan => plan.State == VersionState.Occupied).Select(plan => plan.Stored!).Where(IsWrittenHere)
+        );
         var limits = new long[plans.Count];
         var limit = long.MaxValue;
         for (var index = 0; index < plans.Count; index++)
@@ -54,6 +56,9 @@ internal sealed class VersionPlacement(
             previous = Math.Max(previous, plans[index].Order);
         }
     }
+
+    private static bool IsWrittenHere(StoredVersion stored) =>
+        stored is { Mark: null, IsExpiryMarker: false } && !KeptVersions.IsKept(stored.VersionId);
 
     // The source's newest version must not sort below the content that it has replaced, even if it has an earlier time. An expiration
     // concerns only the version that it hides, so its marker does not count either, unless a client has written the key since.

@@ -122,12 +122,18 @@ public sealed class ExpiryBetweenImportsTests(ImportPair pair) : IClassFixture<I
         (await Target.SendAsync("GET", Key)).ShouldBeNull();
     }
 
-    [Fact]
-    public async Task An_expiration_at_the_source_does_not_hide_a_write_here()
+    [Theory]
+    [MemberData(nameof(Modes))]
+    public async Task An_expiration_at_the_source_does_not_hide_a_write_here(string versioning)
     {
-        await ImportDraftAsync("Enabled");
+        await ImportDraftAsync(versioning);
         pair.Advance(TimeSpan.FromDays(1));
         await Target.SendAsync("PUT", Key, "local");
+        await Source.SendAsync(
+            "PUT",
+            $"{_bucket}?versioning",
+            "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
+        );
         pair.Advance(TimeSpan.FromDays(DraftDays + 1));
         await Source.ExpireAsync();
         (await Source.SendAsync("GET", Key)).ShouldBeNull();
