@@ -331,6 +331,7 @@ internal sealed class BucketImport(
         {
             if (!await source.IsAbsentAsync(stored.Key, stored.VersionId, stored.IsDeleteMarker, cancellationToken))
             {
+                plan.Unremoved = stored;
                 return;
             }
 
@@ -343,6 +344,7 @@ internal sealed class BucketImport(
             var reasonToKeep = FindReasonToKeep();
             if (reasonToKeep is null && stored.Order > plan.HidingOrder)
             {
+                plan.Unremoved = stored;
                 _ledger.AddDeletedAtSource(stored, isKept: true);
                 _progress.Report(ImportCount.Failed, "not removed", subject, WouldHide);
                 return;
@@ -353,6 +355,7 @@ internal sealed class BucketImport(
                 await _copier.RemoveAsync(stored, cancellationToken);
             }
 
+            plan.Unremoved = reasonToKeep is null ? plan.Unremoved : stored;
             _ledger.AddDeletedAtSource(stored, isKept: reasonToKeep is not null);
             var removal = run.Options.IsDryRun ? "It would be removed." : "It was removed.";
             _progress.Report(
@@ -376,11 +379,21 @@ internal sealed class BucketImport(
                         : "Use --delete to remove it.";
                 }
 
-                return !isComplete ? "It is kept until the key's other versions are copied." : null;
+                if (!isComplete)
+                {
+                    return "It is kept until the key's other versions are copied.";
+                }
+
+                return plan.HidesUnremoved(stored)
+                    ? "It is kept, because an older version that was not removed would become current."
+                    : null;
             }
         }
         catch (Exception e) when (RemoteFailures.IsFailure(e, cancellationToken))
         {
+            // If the checkpoint omitted the copy, the run that removes it would count a late version, and undo local deletions.
+            plan.Unremoved = stored;
+            _ledger.AddDeletedAtSource(stored, isKept: !isDeferred);
             _progress.Report(ImportCount.Failed, "not removed", subject, RemoteFailures.Describe(e));
         }
     }

@@ -77,6 +77,9 @@ internal sealed record KeyPlan(List<VersionPlan> Versions, List<StoredVersion> U
     /// <summary>The key's versions in the target when it was listed, newest first.</summary>
     public List<StoredVersion> Target { get; private init; } = [];
 
+    /// <summary>The newest version of <see cref="Unlisted"/> that has had its turn, and is still in the target.</summary>
+    public StoredVersion? Unremoved { get; set; }
+
     /// <summary>
     /// Plans the import of one object key. Imported versions keep the order that they have at the source. Versions that clients wrote
     /// directly to the target are placed among them by timestamp.
@@ -119,6 +122,19 @@ internal sealed record KeyPlan(List<VersionPlan> Versions, List<StoredVersion> U
         var newer = Versions.TakeWhile(other => !ReferenceEquals(other, version));
         version.HasNewerCopy = newer.Any(other => other.State == VersionState.Present || other.IsCopied);
         return version.HasNewerCopy || !Versions.Exists(other => other.IsWithheld);
+    }
+
+    /// <summary>Returns whether an unlisted version must stay, because <see cref="Unremoved"/> would become current without it.</summary>
+    public bool HidesUnremoved(StoredVersion stored)
+    {
+        if (Unremoved is not { IsDeleteMarker: false } older || Versions.Exists(plan => plan.Order > older.Order))
+        {
+            return false;
+        }
+
+        // If a newer delete marker can stay instead, the version's data is not needed.
+        var hasNewerMarker = Target.Exists(other => other.IsDeleteMarker && other.Order > stored.Order);
+        return !hasNewerMarker && !Target.Except(Unlisted).Any(other => other.Order > older.Order);
     }
 
     private static long? FindHidingOrder(List<VersionPlan> plans, IEnumerable<StoredVersion> remaining)

@@ -144,6 +144,45 @@ public sealed class ExpiryBetweenImportsTests(ImportPair pair) : IClassFixture<I
     }
 
     [Fact]
+    public async Task A_copy_that_cannot_be_removed_stays_behind_its_delete_marker()
+    {
+        await CreateAsync("Enabled");
+        await Source.SendAsync("PUT", Key, "old");
+        await Source.SendAsync("DELETE", Key);
+        await ImportAsync();
+        var listing = S3Documents.Parse((await Target.SendAsync("GET", $"{_bucket}?versions"))!);
+        var tagging = $"{Key}?tagging?versionId={listing.Element("Version")!.Text("VersionId")}";
+        await Target.SendAsync("PUT", tagging, Draft);
+        await DeleteNewestAsync(Key);
+        await DeleteNewestAsync(Key);
+
+        (await pair.ImportAsync(_bucket)).Output.ShouldContain("would become current");
+
+        (await Target.SendAsync("GET", Key)).ShouldBeNull();
+        await Target.SendAsync("DELETE", tagging);
+        await ImportAsync();
+        (await Target.SendAsync("GET", $"{_bucket}?versions")).ShouldNotBeNull().ShouldNotContain("<Key>");
+    }
+
+    [Fact]
+    public async Task A_removal_that_succeeds_in_a_later_run_undoes_no_deletion_by_a_client()
+    {
+        await CreateAsync("");
+        await Source.SendAsync("PUT", Key, "old");
+        await Source.SendAsync("PUT", $"{_bucket}/deleted", "text");
+        await ImportAsync();
+        await Target.SendAsync("PUT", $"{Key}?tagging", Draft);
+        await Source.SendAsync("DELETE", Key);
+        (await pair.ImportAsync(_bucket)).Output.ShouldContain("not removed");
+        await Target.SendAsync("DELETE", $"{Key}?tagging");
+        await Target.SendAsync("DELETE", $"{_bucket}/deleted");
+
+        await ImportAsync();
+
+        (await Target.SendAsync("GET", $"{_bucket}/deleted")).ShouldBeNull();
+    }
+
+    [Fact]
     public async Task Old_records_of_expirations_are_discarded()
     {
         await ImportDraftAsync("");
