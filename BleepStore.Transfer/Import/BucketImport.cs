@@ -45,11 +45,10 @@ internal sealed class BucketImport(
     public bool IsIncomplete => _isIncomplete;
 
     /// <summary>
-    /// Returns the checkpoint that tells later runs which versions were imported. Returns null if this run cannot tell why the target lacks a
-    /// version: a user may have deleted it, or it may never have been imported. Later runs must not take such a version for imported.
+    /// Returns the checkpoint that tells later runs which versions were imported. This run may not know why the target lacks a version: a
+    /// user may have deleted it, or it may never have been imported. The checkpoint then confirms no deletion in later runs either.
     /// </summary>
-    public ImportCheckpoint? FindCheckpoint(string scope) =>
-        _hasUnconfirmedDeletions ? null : _ledger.ToCheckpoint(scope);
+    public ImportCheckpoint GetCheckpoint(string scope) => _ledger.ToCheckpoint(scope, _hasUnconfirmedDeletions);
 
     public async Task CopyAsync(CancellationToken cancellationToken)
     {
@@ -65,6 +64,7 @@ internal sealed class BucketImport(
 
         // The first pass skipped versions that are missing from the target, because a user may have deleted them there. ImportLedger
         // can confirm such deletions only after it has seen all keys. The second pass now copies or reports each skipped version.
+        _ledger.Compare();
         var isConfirmed = _ledger.IsConfirmed;
         var recopies = _ledger.HasLateVersions;
         await run.ForEachKeyAsync(
@@ -122,7 +122,7 @@ internal sealed class BucketImport(
 
         if (!recopies)
         {
-            _isIncomplete = _hasUnconfirmedDeletions = true;
+            _hasUnconfirmedDeletions = true;
             _progress.NotCopied(
                 Subject(version.Source),
                 "It was probably deleted locally, but that cannot be confirmed. Use --recopy-deleted to copy it."

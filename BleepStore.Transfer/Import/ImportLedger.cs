@@ -23,6 +23,7 @@ internal sealed class ImportLedger(ImportCheckpoint? previous)
     private DateTimeOffset _through = previous?.Through ?? default;
     private Tally _accounted;
     private Tally _covered;
+    private Tally _unexplained;
 
     /// <summary>
     /// True if the import skipped a version that is missing from the target, because <see cref="Covers"/> indicates that an earlier run
@@ -31,13 +32,16 @@ internal sealed class ImportLedger(ImportCheckpoint? previous)
     public bool HasSkipped { get; set; }
 
     /// <summary>Whether the recomputed count and sum match the previous checkpoint. If so, every version that the checkpoint covers was imported.</summary>
-    public bool IsConfirmed => _covered == new Tally(previous?.Count ?? 0, previous?.Sum ?? 0);
+    public bool IsConfirmed => _unexplained is { Count: 0, Sum: 0 };
 
     /// <summary>
     /// Whether versions have appeared at the source since the previous run, but are dated before that run's checkpoint. Such versions were
     /// never imported.
     /// </summary>
-    public bool HasLateVersions => _covered.Count > previous?.Count;
+    public bool HasLateVersions => _unexplained.Count < 0;
+
+    /// <summary>Compares the totals with the previous checkpoint, once every key has been recorded.</summary>
+    public void Compare() => _unexplained = new Tally(previous?.Count ?? 0, previous?.Sum ?? 0).Plus(_covered, -1);
 
     /// <summary>
     /// Returns true if an earlier run probably imported a version. That is the case if the version is dated at or before the previous
@@ -102,16 +106,14 @@ internal sealed class ImportLedger(ImportCheckpoint? previous)
     }
 
     /// <summary>Returns the checkpoint for the next run. If more than <see cref="MaxFailures"/> versions failed, the checkpoint is empty.</summary>
-    public ImportCheckpoint ToCheckpoint(string scope) =>
-        _failed.Count > MaxFailures
+    /// <param name="staysUnconfirmed">True to keep the difference from the previous checkpoint, so that the next run finds it too.</param>
+    public ImportCheckpoint ToCheckpoint(string scope, bool staysUnconfirmed)
+    {
+        var total = staysUnconfirmed ? _accounted.Plus(_unexplained, 1) : _accounted;
+        return _failed.Count > MaxFailures
             ? new ImportCheckpoint(scope, default, 0, 0, [])
-            : new ImportCheckpoint(
-                scope,
-                _through,
-                _accounted.Count,
-                _accounted.Sum,
-                [.. _failed.Order(StringComparer.Ordinal)]
-            );
+            : new ImportCheckpoint(scope, _through, total.Count, total.Sum, [.. _failed.Order(StringComparer.Ordinal)]);
+    }
 
     private static string DigestOf(RemoteVersion version) =>
         DigestOf(version.Key, version.VersionId, version.IsDeleteMarker ? "" : version.ETag, version.LastModified);
@@ -127,9 +129,9 @@ internal sealed class ImportLedger(ImportCheckpoint? previous)
     private readonly record struct Tally(long Count, int Sum)
     {
         public Tally Add(string digest, int times) =>
-            new(
-                Count + times,
-                unchecked(Sum + (times * BinaryPrimitives.ReadInt32BigEndian(Convert.FromBase64String(digest))))
-            );
+            Plus(new Tally(1, BinaryPrimitives.ReadInt32BigEndian(Convert.FromBase64String(digest))), times);
+
+        public Tally Plus(Tally other, int times) =>
+            new(Count + (times * other.Count), unchecked(Sum + (times * other.Sum)));
     }
 }

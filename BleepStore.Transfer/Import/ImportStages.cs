@@ -77,7 +77,7 @@ internal sealed class ImportStages(
                 .ForEach(text => run.Progress.Report(count: null, "warning", $"bucket {mapping.Target}", text));
         }
 
-        await ApplyAsync(CreateRequest([]) with { Checkpoint = import.FindCheckpoint(_scope) }, cancellationToken);
+        await ApplyAsync(CreateRequest([]) with { Checkpoint = import.GetCheckpoint(_scope) }, cancellationToken);
         return () => ApplyAsync(CreateRequest(SelectLateSettings(applied, import.IsIncomplete)), cancellationToken);
     }
 

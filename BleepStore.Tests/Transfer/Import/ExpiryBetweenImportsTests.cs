@@ -183,6 +183,29 @@ public sealed class ExpiryBetweenImportsTests(ImportPair pair) : IClassFixture<I
     }
 
     [Fact]
+    public async Task Deletions_by_clients_stay_after_an_object_has_expired_on_both_sides()
+    {
+        await CreateAsync("");
+        await Source.SendAsync("PUT", Key, "old", DraftHeader);
+        await Source.SendAsync("PUT", $"{_bucket}/first", "text");
+        await ImportAsync();
+        await ExpireTargetAsync(passes: 1);
+        await Source.ExpireAsync();
+        await Target.SendAsync("DELETE", $"{_bucket}/first");
+        await Source.SendAsync("PUT", $"{_bucket}/second", "text");
+        await Source.SendAsync("PUT", $"{_bucket}?lifecycle", Rules.Replace("drafts", "new", StringComparison.Ordinal));
+        (await pair.ImportAsync(_bucket)).Output.ShouldNotContain("the rules were not applied");
+        (await Target.SendAsync("GET", $"{_bucket}/second")).ShouldBe("text");
+        await Target.SendAsync("DELETE", $"{_bucket}/second");
+
+        await pair.ImportAsync(_bucket);
+
+        (await Target.SendAsync("GET", $"{_bucket}/first")).ShouldBeNull();
+        (await Target.SendAsync("GET", $"{_bucket}/second")).ShouldBeNull();
+        (await Target.SendAsync("GET", $"{_bucket}?lifecycle")).ShouldNotBeNull().ShouldContain("<ID>new</ID>");
+    }
+
+    [Fact]
     public async Task Old_records_of_expirations_are_discarded()
     {
         await ImportDraftAsync("");
