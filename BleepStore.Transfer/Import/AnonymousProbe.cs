@@ -1,4 +1,3 @@
-using System.Net;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Operations.Import;
 using BleepStore.S3.Rules.Acl;
@@ -218,14 +217,9 @@ internal sealed class AnonymousProbe(ImportRun run, BucketMapping mapping, Remot
             );
             return true;
         }
-        catch (S3CallException e)
-            when (e
-                    is {
-                        IsRefusal: true,
-                        Status: HttpStatusCode.BadRequest or HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden
-                    }
-            )
+        catch (S3CallException e) when (e.IsRefusal)
         {
+            // A server may hide a private object behind 404, and a proxy may redirect to its sign-in page.
             return false;
         }
         catch (Exception e) when (RemoteFailures.IsFailure(e, cancellationToken))

@@ -28,6 +28,19 @@ public sealed class AnonymousProbeTests(ImportPair pair) : IClassFixture<ImportP
     }
 
     [Theory]
+    [InlineData("object ACL", HttpStatusCode.NotFound)]
+    [InlineData("policy", HttpStatusCode.NotFound)]
+    [InlineData("bucket ACL", HttpStatusCode.Found)]
+    public async Task A_source_can_refuse_with_another_status(string grant, HttpStatusCode status)
+    {
+        var (bucket, path) = await PublishAsync(grant);
+
+        (await pair.ImportAsync(bucket, status)).Output.ShouldContain(Refused);
+
+        (await pair.Target.IsPublicAsync(path)).ShouldBeFalse();
+    }
+
+    [Theory]
     [InlineData("object ACL", null)]
     [InlineData("policy", null)]
     [InlineData("bucket ACL", null)]
