@@ -19,6 +19,7 @@ internal sealed class AnonymousProbe(ImportRun run, BucketMapping mapping, Remot
     private readonly HashSet<string> _notes = new(StringComparer.Ordinal);
     private readonly Lock _lock = new();
     private PublicAccess? _certain;
+    private bool _doubtsGrants;
 
     /// <summary>Removes the public statements and bucket grants that the source does not honor from the settings. Call this first.</summary>
     public async Task AdjustSettingsAsync(CancellationToken cancellationToken)
@@ -47,17 +48,28 @@ internal sealed class AnonymousProbe(ImportRun run, BucketMapping mapping, Remot
             NoteRefusal("its bucket policy allows", "put the source's policy on the bucket");
         }
 
+        // Only BleepStore says whether it honors ACLs.
+        _doubtsGrants =
+            settings.Access is null && !mapping.AcceptsDifferences && settings.ToScope(mapping.Target).HonorsPublicAcls;
+        if (settings.Documents.GetValueOrDefault(ImportedSetting.Acl) is { } document)
+        {
+            var acl = WithoutDoubtfulGrants(ImportedAcl.Parse(document, ""));
+            settings.Documents[ImportedSetting.Acl] = ImportedAcl.Format(acl, "");
+        }
+
         _certain = Predict();
         await NoteHiddenGrantAsync(cancellationToken);
     }
 
-    /// <summary>Returns a version without its public grants if the source does not honor them.</summary>
+    /// <summary>Returns a version without the public grants that the source does not honor, or may not.</summary>
     public async Task<ObjectRecord> AdjustAsync(
         RemoteVersion listed,
         ObjectRecord version,
         CancellationToken cancellationToken
     )
     {
+        version = version with { Acl = WithoutDoubtfulGrants(version.Acl) };
+
         // If the policy publishes the version too, a response says nothing about its ACL.
         if (!AclRules.IsPublic(version.Acl) || _certain?.Find(version, listed.IsLatest) != PublicThrough.Acl)
         {
@@ -86,6 +98,34 @@ internal sealed class AnonymousProbe(ImportRun run, BucketMapping mapping, Remot
     private static bool UsesKms(ObjectRecord version) => version.Encryption?.Mode == EncryptionMode.SseKms;
 
     private static bool IsCurrentObject(RemoteVersion version) => version is { IsLatest: true, IsDeleteMarker: false };
+
+    private static bool IsDoubtful(AclGrant grant) =>
+        grant.Grantee == AclRules.AuthenticatedUsers
+        || grant is { Grantee: AclRules.AllUsers, Permission: not AclPermission.Read };
+
+    /// <summary>Removes the public grants that no anonymous read can test. Full control for everyone becomes read access.</summary>
+    private AccessControlList WithoutDoubtfulGrants(AccessControlList acl)
+    {
+        if (!_doubtsGrants || !acl.Grants.Any(IsDoubtful))
+        {
+            return acl;
+        }
+
+        Note(
+            "note",
+            "An ACL grants access to all authenticated users, or more than read access to everyone. The source may not honor such grants, "
+                + $"so they are not copied. To copy them, pass --accept-differences {mapping.Source}."
+        );
+        var grants = acl.Grants.Select(grant =>
+            grant is { Grantee: AclRules.AllUsers, Permission: AclPermission.FullControl }
+                ? grant with
+                {
+                    Permission = AclPermission.Read,
+                }
+                : grant
+        );
+        return acl with { Grants = [.. grants.Where(grant => !IsDoubtful(grant)).Distinct()] };
+    }
 
     private PublicAccess Predict() =>
         PublicAccess.Unconditional(

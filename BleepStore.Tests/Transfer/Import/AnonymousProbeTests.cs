@@ -73,6 +73,34 @@ public sealed class AnonymousProbeTests(ImportPair pair) : IClassFixture<ImportP
         (await pair.Target.IsPublicAsync(path)).ShouldBeFalse();
     }
 
+    [Theory]
+    [InlineData("/page", "authenticated-read", "AuthenticatedUsers")]
+    [InlineData("", "authenticated-read", "AuthenticatedUsers")]
+    [InlineData("", "public-read-write", ">WRITE<")]
+    public async Task A_grant_that_no_read_can_test_is_copied_only_from_BleepStore_or_on_request(
+        string key,
+        string acl,
+        string grant
+    )
+    {
+        var bucket = await pair.CreateBucketAsync();
+        var path = $"{bucket}{key}?acl";
+        await pair.Source.SendAsync("PUT", $"{bucket}/page", "text");
+        await pair.Source.SendAsync("PUT", path, body: null, ("x-amz-acl", acl));
+
+        var (output, failed) = await pair.ImportAsync(bucket, isForeign: true);
+
+        (await pair.Target.SendAsync("GET", path)).ShouldNotBeNull().ShouldNotContain(grant);
+        output.ShouldContain($"--accept-differences {bucket}");
+        failed.ShouldBe(0, output);
+        var verification = await pair.ImportAsync(bucket, verifies: true, isForeign: true);
+        verification.Failed.ShouldBe(0, verification.Output);
+        await pair.ImportAsync(bucket, isForeign: true, accepts: true);
+        (await pair.Target.SendAsync("GET", path)).ShouldNotBeNull().ShouldContain(grant);
+        await pair.ImportAsync(bucket);
+        (await pair.Target.SendAsync("GET", path)).ShouldNotBeNull().ShouldContain(grant);
+    }
+
     [Fact]
     public async Task A_refusal_does_not_remove_a_conditional_statement()
     {

@@ -55,21 +55,24 @@ public sealed class ImportPair : IAsyncLifetime
 
     /// <summary>Runs an import with <c>--delete</c>, and returns its findings.</summary>
     /// <param name="anonymous">The source's response to every anonymous request, or null for its real one.</param>
+    /// <param name="isForeign">True if the source does not identify itself as BleepStore.</param>
     internal async Task<(string Output, long Failed)> ImportAsync(
         string bucket,
         HttpStatusCode? anonymous = null,
         bool isDryRun = false,
-        bool verifies = false
+        bool verifies = false,
+        bool isForeign = false,
+        bool accepts = false
     )
     {
         await using var output = new StringWriter();
         var progress = new ImportProgress(output);
-        using var handler = new AnonymousHandler(anonymous);
+        using var handler = new AnonymousHandler(anonymous, isForeign);
         using var source = Source.Connect(handler);
         using var target = Target.Connect(handler);
         var options = new ImportOptions(isDryRun, Deletes: !verifies, RecopiesDeleted: false, Parallelism: 4);
         using var run = new ImportRun(source, target, options, progress, _clock);
-        BucketMapping[] buckets = [new(bucket, "", bucket)];
+        BucketMapping[] buckets = [new(bucket, "", bucket) { AcceptsDifferences = accepts }];
         await (verifies ? run.VerifyAsync(buckets, Token) : run.ImportAsync(buckets, Token));
         handler.Count.ShouldBeLessThan(10, "An import sends only a few anonymous requests.");
         return (output.ToString(), progress[ImportCount.Failed]);
@@ -139,7 +142,8 @@ public sealed class ImportPair : IAsyncLifetime
         }
     }
 
-    private sealed class AnonymousHandler(HttpStatusCode? status) : DelegatingHandler(new SocketsHttpHandler())
+    private sealed class AnonymousHandler(HttpStatusCode? status, bool hidesServer)
+        : DelegatingHandler(new SocketsHttpHandler())
     {
         private int _count;
 
@@ -159,7 +163,13 @@ public sealed class ImportPair : IAsyncLifetime
                 }
             }
 
-            return await base.SendAsync(request, cancellationToken);
+            var response = await base.SendAsync(request, cancellationToken);
+            if (hidesServer)
+            {
+                response.Headers.Remove("Server");
+            }
+
+            return response;
         }
     }
 
