@@ -20,6 +20,7 @@ internal sealed class AnonymousProbe(ImportRun run, BucketMapping mapping, Remot
     private readonly Lock _lock = new();
     private PublicAccess? _certain;
     private bool _doubtsGrants;
+    private Task<bool?>? _kmsAnswer;
 
     /// <summary>Removes the public statements and bucket grants that the source does not honor from the settings. Call this first.</summary>
     public async Task AdjustSettingsAsync(CancellationToken cancellationToken)
@@ -89,6 +90,29 @@ internal sealed class AnonymousProbe(ImportRun run, BucketMapping mapping, Remot
 
         NoteRefusal("the ACLs of its objects allow", $"run 'bleepstore bucket public add {mapping.Target}[/FOLDER]'");
         return version with { Acl = AclRules.WithoutPublic(version.Acl) };
+    }
+
+    /// <summary>Returns whether the source refuses an SSE-KMS version although its policy publishes the key, as AWS does.</summary>
+    public async Task<bool> RefusesEncryptedAsync(
+        RemoteVersion listed,
+        ObjectRecord version,
+        CancellationToken cancellationToken
+    )
+    {
+        if (!UsesKms(version) || _certain?.Find(version, listed.IsLatest).HasFlag(PublicThrough.Policy) != true)
+        {
+            return false;
+        }
+
+        // A server can answer HEAD without the key.
+        Task<bool?> answer;
+        lock (_lock)
+        {
+            _kmsAnswer ??= AskAsync(Head(listed) with { Method = HttpMethod.Get }, cancellationToken);
+            answer = _kmsAnswer;
+        }
+
+        return await answer == false;
     }
 
     private static bool IsAnonymous(PublicThrough access) =>

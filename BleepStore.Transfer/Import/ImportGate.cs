@@ -11,6 +11,7 @@ internal sealed class ImportGate(
     BucketMapping mapping,
     ImportReview review,
     HiddenLocks hiddenLocks,
+    AnonymousProbe probe,
     ImportProgress progress
 )
 {
@@ -82,6 +83,17 @@ internal sealed class ImportGate(
         if (await review.ListExposuresAsync(plan, isCopied, cancellationToken) is [_, ..] exposures)
         {
             WithholdUnlessAccepted(plan, string.Join(' ', exposures));
+        }
+
+        if (
+            review.PublishesEncrypted(plan)
+            && await probe.RefusesEncryptedAsync(plan.Source, plan.Original!, cancellationToken)
+        )
+        {
+            WithholdUnlessAccepted(
+                plan,
+                "The source serves no SSE-KMS object to anonymous clients, but the bucket policy would publish it in MinIO mode."
+            );
         }
     }
 

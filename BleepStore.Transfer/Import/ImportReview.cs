@@ -15,14 +15,19 @@ internal sealed class ImportReview
     private readonly TargetBucket _target;
     private readonly AccessScope _destination;
     private readonly AccessReview _review;
+    private readonly PublicAccess? _accessInMinioMode;
     private readonly bool _hasPolicy;
     private volatile bool _hasExposed;
 
-    private ImportReview(RemoteSettings source, TargetBucket target, DescribedBucket access, DateTimeOffset now)
+    private ImportReview(RemoteSettings source, TargetBucket target, SettingsResponse bucket, DateTimeOffset now)
     {
+        var access = bucket.Access!;
         _target = target;
         _destination = access.ToScope(target.Name);
         _review = new AccessReview(source.ToScope(target.Name), _destination, access.Principals, now);
+        _accessInMinioMode = bucket.IsMinioMode
+            ? new PublicAccess(_destination, _destination.Bucket.OwnerId, now)
+            : null;
         _hasPolicy = source.Documents.GetValueOrDefault(ImportedSetting.Policy) is not null;
     }
 
@@ -31,7 +36,7 @@ internal sealed class ImportReview
         TargetBucket target,
         SettingsResponse bucket,
         DateTimeOffset now
-    ) => new(source, target, bucket.Access!, now);
+    ) => new(source, target, bucket, now);
 
     /// <summary>Reviews a version that an import has copied, updated or found. Returns the losses that only a real run learns from the server.</summary>
     public async Task<List<string>> AddAsync(VersionPlan plan, bool isCopied, CancellationToken cancellationToken)
@@ -64,6 +69,13 @@ internal sealed class ImportReview
         var original = plan.Original!;
         var copy = await PredictAsync(plan, original, isCopied, cancellationToken);
         return _review.ListExposures(original, copy.Acl, plan.Source.IsLatest, becomesCurrent: !plan.HasNewerCopy);
+    }
+
+    /// <summary>Returns whether the target's policy serves a version to anonymous clients even if it has SSE-KMS. Only MinIO mode does.</summary>
+    public bool PublishesEncrypted(VersionPlan plan)
+    {
+        var copy = plan.Original! with { Acl = CannedAcl.Private(_destination.Bucket.OwnerId) };
+        return _accessInMinioMode?.Find(copy, isCurrent: !plan.HasNewerCopy).HasFlag(PublicThrough.Policy) == true;
     }
 
     /// <summary>Reviews a version that a verification has read from both servers.</summary>

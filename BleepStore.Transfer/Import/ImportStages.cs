@@ -61,7 +61,7 @@ internal sealed class ImportStages(
 
         var applied = await ApplyAsync(CreateRequest(early), cancellationToken);
         var review = ImportReview.Create(settings, target, applied, run.Time.GetUtcNow());
-        var gate = new ImportGate(mapping, review, new HiddenLocks(source, settings), run.Progress);
+        var gate = new ImportGate(mapping, review, new HiddenLocks(source, settings), probe, run.Progress);
         var locks = new CopiedLocks(run.Options.IsDryRun);
         var expirations = new LocalExpirations(run, source, target, preview);
         var import = new BucketImport(run, mapping, source, target, applied, review, gate, probe, expirations, locks);
