@@ -232,6 +232,7 @@ public sealed class ExpiryBetweenImportsTests(ImportPair pair) : IClassFixture<I
     {
         await CreateAsync(versioning);
         var random = new Random(seed);
+        var tagging = new Random(seed + 100);
         var keys = Enumerable
             .Range(0, 6)
             .Select(number => new KeyModel(FormattableString.Invariant($"{_bucket}/{number}"), isShared: number < 2))
@@ -242,6 +243,7 @@ public sealed class ExpiryBetweenImportsTests(ImportPair pair) : IClassFixture<I
             for (var step = 0; step < 14; step++)
             {
                 await ActAsync(random, keys[random.Next(keys.Length)]);
+                await RetagHereAsync(tagging, keys[^1]);
             }
 
             var (output, _) = await pair.ImportAsync(_bucket);
@@ -249,6 +251,7 @@ public sealed class ExpiryBetweenImportsTests(ImportPair pair) : IClassFixture<I
             {
                 await CheckAsync(
                     key,
+                    output,
                     FormattableString.Invariant($"Seed {seed}, round {round}: {string.Join(", ", key.Steps)}\n{output}")
                 );
                 key.Steps.Add("import");
@@ -299,6 +302,23 @@ public sealed class ExpiryBetweenImportsTests(ImportPair pair) : IClassFixture<I
         );
     }
 
+    private async Task RetagHereAsync(Random random, KeyModel key)
+    {
+        switch (random.Next(16))
+        {
+            case 0:
+                key.Steps.Add("tag here");
+                await Target.SendAsync("PUT", $"{key.Path}?tagging", Draft);
+                break;
+            case 1:
+                key.Steps.Add("untag here");
+                await Target.SendAsync("DELETE", $"{key.Path}?tagging");
+                break;
+            default:
+                break;
+        }
+    }
+
     private async Task DeleteNewestAsync(string path)
     {
         var listing = S3Documents.Parse(
@@ -310,12 +330,19 @@ public sealed class ExpiryBetweenImportsTests(ImportPair pair) : IClassFixture<I
         }
     }
 
-    private async Task CheckAsync(KeyModel key, string history)
+    private async Task CheckAsync(KeyModel key, string output, string history)
     {
         var here = await Target.SendAsync("GET", key.Path);
         if (key.IsChangedHere)
         {
             (key.LastWriteHere ?? here).ShouldBe(here, history);
+            return;
+        }
+
+        // A local tag can make the copy due, or keep --delete from removing it. The run must report the latter.
+        var isRetagged = key.Steps.Exists(step => step is "tag here" or "untag here");
+        if (isRetagged && (here is null || output.Contains(key.Path, StringComparison.Ordinal)))
+        {
             return;
         }
 
