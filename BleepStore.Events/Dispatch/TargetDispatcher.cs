@@ -166,10 +166,9 @@ internal sealed class TargetDispatcher : IAsyncDisposable
         }
     }
 
-    // In a versioned bucket, a gap between the sequencers may be an event that has already been delivered.
+    // A gap between the sequencers may be an event that has already been delivered. In an unversioned bucket, it is only a missing key.
     private static bool IsNext(OutboxEvent previous, OutboxEvent row) =>
-        previous.Sequence == row.Sequence
-        && (row.Order <= previous.Order + 1 || S3EventRecord.FindVersionId(row) is null);
+        previous.Sequence == row.Sequence && (row.Order <= previous.Order + 1 || row.VersionId.Length == 0);
 
     private async ValueTask WaitForRoomAsync(CancellationToken cancellationToken)
     {

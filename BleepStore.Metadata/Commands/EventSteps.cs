@@ -86,7 +86,10 @@ internal static class EventSteps
         var after = isVersioned ? transaction.FindObject(bucket.BucketId, removed.Key) : null;
         var isGone = before is not null && after is null;
         var removal = AsRemoval(routed, "Delete");
-        transaction.AddRows(isGone ? removal : removal with { Type = VersionDeleted }, bucket.Name, removed, order);
+
+        // The missing ID tells delivery that the command cannot have made another version of the key current.
+        var reported = isVersioned ? removed : removed with { VersionId = "" };
+        transaction.AddRows(isGone ? removal : removal with { Type = VersionDeleted }, bucket.Name, reported, order);
         if (after is not null && after.Order != before?.Order)
         {
             // S3 has no notification for a version that becomes current again, so the event has no name.

@@ -195,7 +195,26 @@ public sealed class CommitEventTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_batch_delete_is_not_joined_across_another_event()
+    public async Task A_missing_key_does_not_split_the_batch_delete_of_an_unversioned_bucket()
+    {
+        await SendAsync("PUT", "/a", "text");
+        await SendAsync("PUT", "/c", "text");
+        await TakeTypesAsync();
+
+        await SendAsync(
+            "POST",
+            "?delete",
+            "<Delete><Object><Key>a</Key></Object><Object><Key>b</Key></Object><Object><Key>c</Key></Object></Delete>"
+        );
+
+        (await TakeTypesAsync()).ShouldBe(["objects.deleted"]);
+        DataOf(_all.Taken[^1])["keys"]!.AsArray().Select(key => (string?)key).ShouldBe(["a", "c"]);
+    }
+
+    [Theory]
+    [InlineData("v1")]
+    [InlineData("null")]
+    public void A_batch_delete_is_not_joined_across_another_event(string versionId)
     {
         ImmutableArray<string> types =
         [
@@ -225,7 +244,7 @@ public sealed class CommitEventTests : IAsyncLifetime
             .ShouldBe(["01", "2", "3"]);
 
         // The event in between has been delivered.
-        var rest = rows.Where(row => row.Ordinal != 2).Select(row => row with { VersionId = "v1" });
+        var rest = rows.Where(row => row.Ordinal != 2).Select(row => row with { VersionId = versionId });
         TargetDispatcher.Group(rest).Select(group => group.Length).ShouldBe([2, 1]);
     }
 
