@@ -189,8 +189,8 @@ internal sealed class WebhookSink : IEventSink
             407 => Pause($"{cause}; check the proxy's credentials"),
             408 or 425 or 429 => Pause(cause),
 
-            // Some services report rate limits as 403 with Retry-After.
-            403 when retryAfter is not null => Pause(cause),
+            // Some services report a rate limit or another temporary state as 403, 409 or 413 with Retry-After.
+            >= 400 and < 500 when retryAfter is not null => Pause(cause),
             >= 400 and < 500 => SinkConventions.Rejected(Receiver, cause),
             >= 300 and < 400 => Pause($"{cause}, and redirects are not followed"),
             not 503 when !response.Headers.Contains("Retry-After") => SinkConventions.Unavailable(

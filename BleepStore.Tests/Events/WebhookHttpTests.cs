@@ -63,6 +63,7 @@ public sealed class WebhookHttpTests
     [Theory]
     [InlineData(429, "120", 120.0)]
     [InlineData(403, "7", 7.0)]
+    [InlineData(409, "7", 7.0)]
     [InlineData(503, "Thu, 01 Jan 2026 00:01:30 GMT", 90.0)]
     [InlineData(503, "soon", null)]
     public async Task Retry_After_is_reported_and_queued_events_are_not_sent(int status, string header, double? seconds)
