@@ -8,6 +8,8 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Notifications;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Transfer.Moves;
@@ -22,6 +24,8 @@ namespace BleepStore.Admin.Routes;
 internal sealed class EventRoutes(
     EventDelivery delivery,
     LiveEvents live,
+    StreamReadiness readiness,
+    ReadOnlyMode readOnly,
     HeldTargets held,
     HoldCondition hold,
     EventIntents intents,
@@ -108,7 +112,7 @@ internal sealed class EventRoutes(
     public IEnumerable<BoundRoute> Routes =>
         [
             new(GetEvents, ShowAsync),
-            new(StreamEvents, (_, _) => ValueTask.FromResult(AdminResponse.Lines(live.WatchAsync))),
+            new(StreamEvents, (_, _) => ValueTask.FromResult(OpenStream())),
             new(ReplayEvents, ReplayAsync),
             new(ReleaseEvents, ReleaseAsync),
             new(ListDeadLetters, ListAsync),
@@ -140,6 +144,41 @@ internal sealed class EventRoutes(
                 [.. stuck.Select(entry => ToView(entry.Stuck, entry.Rows[0]))]
             )
         );
+    }
+
+    private AdminResponse OpenStream() =>
+        new(StatusCodes.Status200OK, Body: null)
+        {
+            Write = (context, recheck) =>
+                AccessGuard.WatchAsync(
+                    recheck,
+                    token => WriteEventsAsync(context.Response, recheck, token),
+                    time,
+                    context.RequestAborted
+                ),
+        };
+
+    // The headers follow the subscription, so a client that has received them gets every later event, also from other servers.
+    private async Task WriteEventsAsync(HttpResponse response, Recheck recheck, CancellationToken cancellationToken)
+    {
+        response.ContentType = "application/x-ndjson";
+        response.Headers["X-Accel-Buffering"] = "no";
+        var events = live.Subscribe();
+        try
+        {
+            await (readOnly.Rejects("PUT") ? Task.CompletedTask : readiness.WaitAsync(cancellationToken));
+            await response.BodyWriter.FlushAsync(cancellationToken);
+            await foreach (var next in events.ReadAllAsync(cancellationToken))
+            {
+                await recheck(cancellationToken);
+                await response.BodyWriter.WriteAsync(next.Body, cancellationToken);
+                await response.BodyWriter.WriteAsync("\n"u8.ToArray(), cancellationToken);
+            }
+        }
+        finally
+        {
+            live.Unsubscribe(events);
+        }
     }
 
     /// <summary>Publishes a new creation event for each object modified since the given time.</summary>

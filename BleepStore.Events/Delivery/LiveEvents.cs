@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
@@ -47,25 +46,6 @@ internal sealed class LiveEvents(IMetadataStore metadata, IServerPresence heartb
     /// <summary>Returns a metadata sequence number that precedes all events of a live target.</summary>
     public static long StartOf(string target) =>
         target.Split(':') is [_, _, _, var sequence] ? long.Parse(sequence, CultureInfo.InvariantCulture) : 0;
-
-    /// <summary>Streams new events as JSON documents.</summary>
-    public async IAsyncEnumerable<ReadOnlyMemory<byte>> WatchAsync(
-        [EnumeratorCancellation] CancellationToken cancellationToken
-    )
-    {
-        var events = Subscribe();
-        try
-        {
-            await foreach (var next in events.ReadAllAsync(cancellationToken))
-            {
-                yield return next.Body;
-            }
-        }
-        finally
-        {
-            Unsubscribe(events);
-        }
-    }
 
     /// <summary>Starts buffering new events. Pair each call with <see cref="Unsubscribe"/>.</summary>
     public ChannelReader<LiveEvent> Subscribe()

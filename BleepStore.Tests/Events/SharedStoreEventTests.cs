@@ -14,6 +14,7 @@ using BleepStore.Tests.Admin.Status;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Metadata.Servers;
 using BleepStore.Tests.Minio;
+using BleepStore.Tests.Support.Http;
 using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -42,12 +43,16 @@ public sealed class SharedStoreEventTests : IAsyncDisposable
             _servers.Select(
                 async (server, index) =>
                 {
-                    await foreach (var body in server.Services.GetRequiredService<LiveEvents>().WatchAsync(stop.Token))
+                    var live = server.Services.GetRequiredService<LiveEvents>();
+                    var events = live.Subscribe();
+                    try
                     {
-                        seen[index]
-                            .Enqueue(
-                                JsonNode.Parse(Encoding.UTF8.GetString(body.Span))!["data"]!["key"]!.GetValue<string>()
-                            );
+                        await foreach (var next in events.ReadAllAsync(stop.Token))
+                            seen[index].Enqueue(next.Rows[0].Key);
+                    }
+                    finally
+                    {
+                        live.Unsubscribe(events);
                     }
                 }
             )
@@ -71,15 +76,22 @@ public sealed class SharedStoreEventTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_stream_that_is_ready_gets_the_next_write_of_another_server()
+    public async Task A_client_that_has_the_headers_of_a_stream_gets_the_next_write_of_another_server()
     {
         await StartAsync(DeliverySettings.None);
-        var events = Follower.Services.GetRequiredService<LiveEvents>().Subscribe();
+        var request = new TestRequest("GET", "/admin/events/stream", "localhost");
+        var signer = new TestSigner(Follower.AccessKey, Follower.SecretKey, Follower.Region);
+        signer.SignHeader(request, TimeProvider.System.GetUtcNow());
+        using var connection = await RawConnection.OpenAsync(Follower.AdminEndpoint!, Token);
+        await connection.WriteAsync(request.ToBytes(), Token);
+        var headers = await connection.ReadUntilAsync("\r\n\r\n"u8.ToArray(), Token);
+        Encoding.ASCII.GetString(headers).ShouldStartWith("HTTP/1.1 200");
 
-        await Follower.Services.GetRequiredService<StreamReadiness>().WaitAsync(Token);
+        DeliveryOf(_servers[0]).GlobalTargets.Length.ShouldBe(1);
         await PutAsync(_servers[0], "a");
 
-        (await events.ReadAsync(Token).AsTask().WaitAsync(TestTimeout.Limit, Token)).Rows[0].Key.ShouldBe("a");
+        var body = await connection.ReadUntilAsync("sequencer"u8.ToArray(), Token).WaitAsync(TestTimeout.Limit, Token);
+        Encoding.UTF8.GetString(body).ShouldContain("\"key\":\"a\"");
     }
 
     [Fact]
