@@ -2,6 +2,8 @@ using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Tests.Maintenance.Ownership;
 using BleepStore.Tests.Minio;
+using BleepStore.Tests.S3.Operations;
+using BleepStore.Tests.Support.Http;
 using BleepStore.Tests.Transfer.Replication;
 using BleepStore.Transfer.Rewind;
 
@@ -66,7 +68,8 @@ internal sealed class RandomChanges(TestDeployment[] nodes, string backups, Rand
         await (
             random.Next(10) switch
             {
-                0 or 1 or 2 => PutAsync(bucket, key),
+                0 or 1 => PutAsync(bucket, key),
+                2 => PostAsync(bucket, key),
                 3 => CopyAsync(bucket, key),
                 4 => UploadAsync(bucket, key),
                 5 => S3.DeleteObjectAsync(bucket, key, Token),
@@ -137,6 +140,19 @@ internal sealed class RandomChanges(TestDeployment[] nodes, string backups, Rand
             },
             Token
         );
+
+    private async Task PostAsync(string bucket, string key)
+    {
+        var server = Node.Server;
+        var policy = $$"""
+            { "expiration": "2100-01-01T00:00:00.000Z",
+              "conditions": [ {"bucket": "{{bucket}}" }, ["starts-with", "$key", ""], {{PostObjectTests.SignatureFields}} ] }
+            """;
+        var signer = new TestSigner(server.AccessKey, server.SecretKey, server.Region);
+        var form = new TestForm().With("key", key).Sign(signer, policy, TimeProvider.System.GetUtcNow());
+        var request = new TestRequest("POST", $"/{bucket}", server.Endpoint.Authority);
+        (await server.SendAsync(form.WithFile($"{++_contents}").WriteTo(request))).Status.ShouldBe(204);
+    }
 
     private async Task CopyAsync(string bucket, string key)
     {

@@ -59,6 +59,22 @@ public sealed class SinkConfigurationTests
     }
 
     [Fact]
+    public void Only_Kafka_targets_get_a_batch_delete_as_one_message_per_key()
+    {
+        using var directory = new TemporaryDirectory();
+        var file = directory.Join("bleepstore.yaml");
+        File.WriteAllText(file, "queue: {enabled: true, backend: kafka, targets: [{name: cache, type: redis}]}");
+
+        var options = ConfigurationLoader.Load(
+            file,
+            new Dictionary<string, string>(),
+            new Dictionary<string, SourcedValue>()
+        );
+
+        options.Queue.PartitionedTargets.ShouldBe(["queue"]);
+    }
+
+    [Fact]
     public void Units_are_converted_and_environment_variables_override_properties()
     {
         var reader = new SettingReader(
