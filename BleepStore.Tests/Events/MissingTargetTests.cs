@@ -65,6 +65,8 @@ public sealed class MissingTargetTests : IAsyncDisposable
         await WaitUntilFullAsync(isFull: true);
 
         (await Server.SendAsync("PUT", "/photos/late", "text")).Status.ShouldBe(503);
+        var finding = await Server.WaitForFindingAsync(StatusKinds.EventBacklogFull);
+        finding.Action.Text.ShouldContain("events drop --target");
         await PutAsync("videos", count: 2);
         await WaitForLettersAsync(Limit + 2);
 

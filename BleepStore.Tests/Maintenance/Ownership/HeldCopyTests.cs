@@ -153,6 +153,8 @@ public sealed class HeldCopyTests : IAsyncDisposable
         var rejected = await restored.Server.SendAsync("PUT", "/files/b", "text");
         rejected.Status.ShouldBe(503);
         rejected.Text.ShouldContain("events release queue");
+        var finding = await restored.Server.WaitForFindingAsync(StatusKinds.EventBacklogFull);
+        finding.Action.Text.ShouldContain("events release queue");
         var (exitCode, output) = await restored.RunAsync("restore", Backups, "--bucket", "files");
         exitCode.ShouldNotBe(0);
         output.ShouldContain("events release queue");
