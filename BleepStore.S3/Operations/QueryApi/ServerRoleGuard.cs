@@ -60,11 +60,26 @@ internal sealed class ServerRoleGuard(IMetadataStore metadata, ServerRoles roles
         };
     }
 
-    // A key policy or a session policy may be what narrows the caller's role, and a new key would have neither.
-    private static bool IsOwnKey(Caller.Account caller, Effect effect) =>
-        effect.IsKeyChange
-        && caller is { KeyPolicy: null, Session: null or { Kind: SessionKind.Directory, Policies: null } }
-        && caller.IdentityId == effect.Target.Id;
+    private static bool IsOwnKey(Caller.Account caller, Effect effect)
+    {
+        if (effect.Key is not { } key)
+        {
+            return false;
+        }
+
+        // Such a key belongs to a person at a provider, not to the user who stores it. An edit could pass its role to a lesser session.
+        if (key.RoleSession is not null)
+        {
+            return !effect.EditsKey
+                && caller.Session?.Identity is not null
+                && caller.AccountId == key.AccountId
+                && SelfServiceKeys.OwnerNameOf(caller) == effect.Target.Name;
+        }
+
+        // A key policy or a session policy may be what narrows the caller's role, and a new key would have neither.
+        return caller is { KeyPolicy: null, Session: null or { Kind: SessionKind.Directory, Policies: null } }
+            && caller.IdentityId == effect.Target.Id;
+    }
 
     private async Task<string?> FindGrantProblemAsync(Effect effect, CancellationToken cancellationToken)
     {
@@ -150,13 +165,14 @@ internal sealed class ServerRoleGuard(IMetadataStore metadata, ServerRoles roles
             case CreatePolicyVersion version:
                 return await FindAsync(version.AccountId, IdentityKind.Policy, version.Name);
             case CreateAccessKey create:
-                return await FindOwnerAsync(create.Credential);
+                return await FindOwnerAsync(create.Credential, isEdit: false);
             case PutCredential put:
-                return await FindOwnerAsync(put.Credential);
+                return await FindOwnerAsync(put.Credential, isEdit: true);
             case ReplaceAccessKey replace:
-                return await FindOwnerAsync(replace.Before);
+                return await FindOwnerAsync(replace.Before, isEdit: true);
             case DeleteCredential delete:
-                return await FindOwnerAsync(await metadata.FindCredentialAsync(delete.AccessKey, cancellationToken));
+                var deleted = await metadata.FindCredentialAsync(delete.AccessKey, cancellationToken);
+                return await FindOwnerAsync(deleted, isEdit: false);
             default:
                 return null;
         }
@@ -166,12 +182,13 @@ internal sealed class ServerRoleGuard(IMetadataStore metadata, ServerRoles roles
                 ? new Effect(found)
                 : null;
 
-        async Task<Effect?> FindOwnerAsync(CredentialRecord? key) =>
+        async Task<Effect?> FindOwnerAsync(CredentialRecord? key, bool isEdit) =>
             key is { IsAccountRoot: false }
             && await FindAsync(key.AccountId, IdentityKind.User, key.PrincipalId) is { } owner
                 ? owner with
                 {
-                    IsKeyChange = true,
+                    Key = key,
+                    EditsKey = isEdit,
                 }
                 : null;
     }
@@ -213,6 +230,9 @@ internal sealed class ServerRoleGuard(IMetadataStore metadata, ServerRoles roles
     {
         public ServerRole Granted { get; init; }
 
-        public bool IsKeyChange { get; init; }
+        /// <summary>The key that the command creates, edits or deletes, if any.</summary>
+        public CredentialRecord? Key { get; init; }
+
+        public bool EditsKey { get; init; }
     }
 }
