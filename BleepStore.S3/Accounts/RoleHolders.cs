@@ -29,6 +29,12 @@ internal sealed class RoleHolders(IMetadataStore metadata, AccountDirectory acco
             Statements = [.. trust.Statements.Select(KeepNamed)],
         };
 
+    /// <summary>Lists the users, roles and providers that a trust policy allows by name.</summary>
+    public static IEnumerable<PolicyPrincipal> ListNamed(string trust) =>
+        KeepNamed(PolicyCache.Compile(trust, PolicyKind.Trust))
+            .Statements.Where(statement => statement.Effect == PolicyEffect.Allow)
+            .SelectMany(statement => statement.Principals!.Entries);
+
     /// <summary>Returns the server role that a change to an identity needs. The identity need not be stored yet.</summary>
     public async Task<ServerRole> FindAsync(IdentityRecord identity, CancellationToken cancellationToken)
     {
@@ -145,10 +151,7 @@ internal sealed class RoleHolders(IMetadataStore metadata, AccountDirectory acco
         while (pending.TryDequeue(out var next))
         {
             var document = next.Role.Document ?? "";
-            var names = KeepNamed(PolicyCache.Compile(document, PolicyKind.Trust))
-                .Statements.Where(statement => statement.Effect == PolicyEffect.Allow)
-                .SelectMany(statement => statement.Principals!.Entries);
-            foreach (var entry in names)
+            foreach (var entry in ListNamed(document))
             {
                 // The ID of a session is its role's ID, a colon and its name. Any caller who assumes that role can choose the name.
                 var id = entry.Kind == PrincipalKind.Identity ? entry.Name.Split(':')[0] : entry.Name;

@@ -125,14 +125,7 @@ internal sealed class ServerRoleGuard(IMetadataStore metadata, ServerRoles roles
     private async Task<string> DescribeGrantAsync(Effect effect, CancellationToken cancellationToken)
     {
         var target = effect.Target;
-        var keys =
-            target.Kind == IdentityKind.Group
-                ? await metadata
-                    .EnumerateIdentitiesAsync(target.AccountId, IdentityKind.User, after: null, cancellationToken)
-                    .Where(user => user.Groups.Contains(target.Name))
-                    .SelectMany(user => user.AccessKeys.AsEnumerable())
-                    .ToListAsync(cancellationToken)
-                : [.. target.AccessKeys];
+        var keys = await ListKeysAsync(target, cancellationToken);
         var text =
             $"The {IamConventions.NameOf(target.Kind)} {target.Name} gets {ServerRoles.Describe(effect.Granted)}, "
             + "which shows the object names of every account.";
@@ -145,12 +138,35 @@ internal sealed class ServerRoleGuard(IMetadataStore metadata, ServerRoles roles
         return $"{text} So do these existing access keys: {string.Join(", ", keys.Take(MaxListedKeys))}{more}. Delete any that you do not recognize.";
     }
 
+    // A grant to a group reaches its members, and one to a role reaches the users that its trust policy names.
+    private async Task<List<string>> ListKeysAsync(IdentityRecord target, CancellationToken cancellationToken)
+    {
+        if (target.Kind == IdentityKind.User)
+        {
+            return [.. target.AccessKeys];
+        }
+
+        return await metadata
+            .EnumerateIdentitiesAsync(target.AccountId, IdentityKind.User, after: null, cancellationToken)
+            .Where(IsReached)
+            .SelectMany(user => user.AccessKeys.AsEnumerable())
+            .ToListAsync(cancellationToken);
+
+        bool IsReached(IdentityRecord user) =>
+            target.Kind == IdentityKind.Group
+                ? user.Groups.Contains(target.Name)
+                : RoleHolders.ListNamed(target.Document ?? "").Any(entry => entry.Name == user.Id);
+    }
+
     private async ValueTask<Effect?> FindEffectAsync(object command, CancellationToken cancellationToken)
     {
         switch (command)
         {
             case CreateIdentity create:
                 return new Effect(create.Identity) { Granted = RoleHolders.GrantedTo(create.Identity) };
+            case ChangeIdentity { Kind: IdentityKind.Role, Change: SetDocument trust } update
+                when await FindAsync(update.AccountId, update.Kind, update.Name) is { Target: var role }:
+                return new Effect(role with { Document = trust.Document }) { Granted = RoleHolders.GrantedTo(role) };
             case ChangeIdentity change when await FindAsync(change.AccountId, change.Kind, change.Name) is { } effect:
                 return effect with
                 {

@@ -139,6 +139,23 @@ public sealed class ServerRoleTests(TeamSite site) : IClassFixture<TeamSite>
         response.Warning.ShouldContain("object names of every account");
     }
 
+    [Fact]
+    public async Task A_grant_through_a_trust_policy_lists_the_keys_of_the_users_that_it_names()
+    {
+        var ann = await site.CreateUserAsync(role: null);
+        var bob = await site.CreateUserAsync(role: null);
+        var users = $"arn:aws:iam::{await site.Iam.GetAccountAsync()}:user/";
+        var role = ("RoleName", (await CreateRoleAsync(users + ann.Name)).Split('/')[^1]);
+        var trust = ("PolicyDocument", QueryClient.Trust(users + bob.Name));
+
+        var attached = await site.Root.IamAsync("AttachRolePolicy", role, ("PolicyArn", Viewer));
+        var updated = await site.Root.IamAsync("UpdateAssumeRolePolicy", role, trust);
+
+        attached.Warning.ShouldContain(ann.AccessKey);
+        attached.Warning.ShouldNotContain(bob.AccessKey);
+        updated.Warning.ShouldContain(bob.AccessKey);
+    }
+
     [Theory]
     [InlineData("*")]
     [InlineData("arn:aws:iam::ACCOUNT:root")]

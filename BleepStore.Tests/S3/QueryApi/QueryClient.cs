@@ -12,6 +12,9 @@ namespace BleepStore.Tests.S3.QueryApi;
 /// <param name="Text">The document as sent.</param>
 internal sealed record QueryResult(int Status, XElement Xml, string Text)
 {
+    /// <summary>The warning header, or an empty string.</summary>
+    public string Warning { get; init; } = "";
+
     /// <summary>The error code; null on success.</summary>
     public string? Code => Xml.Descendants().FirstOrDefault(element => element.Name.LocalName == "Code")?.Value;
 
@@ -138,7 +141,11 @@ internal sealed class QueryClient(TestServer server, string accessKey, string se
     {
         using var answer = await SendMessageAsync(request);
         var text = await answer.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
-        return new QueryResult((int)answer.StatusCode, XElement.Parse(text), text);
+        var warnings = answer.Headers.TryGetValues("x-bleepstore-warning", out var values) ? values : [];
+        return new QueryResult((int)answer.StatusCode, XElement.Parse(text), text)
+        {
+            Warning = string.Concat(warnings),
+        };
     }
 
     private async Task<HttpResponseMessage> SendMessageAsync(TestRequest request)
