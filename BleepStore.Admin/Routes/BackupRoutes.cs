@@ -136,17 +136,12 @@ internal sealed class BackupRoutes(
     private BackupRequest RequireConfigured(BackupRequest body, ServerRole role)
     {
         var configured = BackupTargets.SettingsOf(body.RequireTarget(), options.Backup);
+
+        // The command sends the credentials and region of its AWS profile unasked, so those are replaced instead of rejected.
         var isConfigured =
             BackupTargets.AreSame(configured.Target, body.Target)
-            && body
-                is {
-                    EndpointUrl: null,
-                    AccessKey: null,
-                    Password: null,
-                    Keep: null,
-                    WithRootKey: false,
-                    AllowUnmounted: false
-                };
+            && (body.EndpointUrl is null || body.EndpointUrl == configured.EndpointUrl)
+            && body is { Password: null, Keep: null, Rate: null or "0", WithRootKey: false, AllowUnmounted: false };
         if (!isConfigured)
         {
             AdminRequest.RequireRole(

@@ -87,6 +87,7 @@ public sealed class ServerRoleTests(TeamSite site) : IClassFixture<TeamSite>
     [Theory]
     [InlineData("target", "'/var/empty/elsewhere'")]
     [InlineData("keep", "1")]
+    [InlineData("rate", "'1MiB'")]
     [InlineData("with_root_key", "true")]
     [InlineData("password", "\"\"")]
     [InlineData("allow_unmounted", "true")]
@@ -100,10 +101,16 @@ public sealed class ServerRoleTests(TeamSite site) : IClassFixture<TeamSite>
     }
 
     [Fact]
-    public async Task An_administrator_starts_a_backup_to_the_configured_target()
+    public async Task An_administrator_with_an_AWS_profile_starts_a_backup_to_the_configured_target()
     {
         var ann = await site.CreateUserAsync(Administrator);
-        var body = new JsonObject { ["target"] = site.BackupTarget };
+        var body = new JsonObject
+        {
+            ["target"] = site.BackupTarget,
+            ["rate"] = "0",
+            ["access_key"] = "from-a-profile",
+            ["secret_key"] = "from-a-profile",
+        };
 
         (await site.AdminAsync(ann, "POST", "/admin/backup", body.ToJsonString())).Status.ShouldBe(202);
         (await site.AdminAsync(ann, "DELETE", "/admin/backup")).Status.ShouldBe(200);
