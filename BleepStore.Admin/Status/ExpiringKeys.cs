@@ -5,6 +5,7 @@ using BleepStore.Common;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Policies;
 
 namespace BleepStore.Admin.Status;
 

@@ -1,6 +1,7 @@
 // Whether a user, group or key gives access, and where it comes from.
 import { confirm } from '../lib/dialogs.js';
 import { h } from '../lib/dom.js';
+import { date } from '../lib/format.js';
 import { clock } from '../lib/sign.js';
 import { all, text } from '../lib/xml.js';
 import { badge, line } from '../panels/panels.js';
@@ -10,10 +11,11 @@ export const isExpired = key => Date.parse(text(key, 'Expiration')) <= +clock.no
 export const isInDirectory = identity => !!text(identity, 'DirectoryName');
 
 /** Returns the badge of a user or group that gives no access, or false. */
-export const stateBadge = identity =>
-  text(identity, 'Status') === 'Disabled'
-    ? badge('Disabled', 'bad')
-    : !!text(identity, 'DirectorySuspension') && badge('Suspended by the directory', 'bad');
+export function stateBadge(identity) {
+  if (text(identity, 'Status') === 'Disabled') return badge('Disabled', 'bad');
+  if (text(identity, 'DirectorySuspension')) return badge('Suspended by the directory', 'bad');
+  return isExpired(identity) && badge('Expired', 'bad');
+}
 
 /** Reads an identity. The response for a group also has its members, which are left out. */
 export const readIdentity = async (iam, kind, name) =>
@@ -33,6 +35,11 @@ function originOf(identity, kind) {
   );
 }
 
+function expiryOf(identity) {
+  const end = text(identity, 'Expiration');
+  return end && `Access ${isExpired(identity) ? 'ended' : 'ends'} ${date(end)}, because an inline policy denies it.`;
+}
+
 /** The row with an identity's ARN and state. Only root can disable and enable. */
 export const status = ({ admin, iam, session, signal }, kind, name) =>
   line('Status', signal, async () => {
@@ -44,7 +51,12 @@ export const status = ({ admin, iam, session, signal }, kind, name) =>
     const disable = () => confirm({ title: `Disable ${name}?`, text: effect, action: 'Disable', send });
     return {
       badge: stateBadge(identity),
-      text: [h('p', {}, h('code', {}, text(identity, 'Arn'))), isDisabled && effect, originOf(identity, kind)],
+      text: [
+        h('p', {}, h('code', {}, text(identity, 'Arn'))),
+        isDisabled && effect,
+        expiryOf(identity),
+        originOf(identity, kind),
+      ],
       actions: [effect && session.has('server') && (isDisabled ? ['Enable', send] : ['Disable', disable])],
     };
   });

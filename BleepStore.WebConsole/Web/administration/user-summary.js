@@ -29,16 +29,21 @@ async function summarize(iam, { name, member }) {
         if (e.status !== 403 && e.status !== 404) throw e;
       },
     );
-  const [groups, attached, inline, keys] = await Promise.all([
-    read('ListGroupsForUser', 'Groups', group => text(group, 'GroupName')),
+  const [joined, attached, inline, keys] = await Promise.all([
+    read('ListGroupsForUser', 'Groups', group => group),
     read('ListAttachedUserPolicies', 'AttachedPolicies', policy => text(policy, 'PolicyName')),
     read('ListUserPolicies', 'PolicyNames', policy => policy.textContent),
     read('ListAccessKeys', 'AccessKeyMetadata', key => ({
       id: text(key, 'AccessKeyId'),
-      isActive: text(key, 'Status') === 'Active' && !isExpired(key) && !stateBadge(member),
+      isActive: text(key, 'Status') === 'Active' && !isExpired(key),
     })),
   ]);
-  return { groups, policies: attached && inline && [...attached, ...inline], keys };
+  const isBlocked = stateBadge(member) || joined?.some(group => text(group, 'Status') === 'Disabled');
+  return {
+    groups: joined?.map(group => text(group, 'GroupName')),
+    policies: attached && inline && [...attached, ...inline],
+    keys: keys?.map(key => ({ ...key, isActive: key.isActive && !isBlocked })),
+  };
 }
 
 const none = () => h('span', { class: 'soft' }, 'None');

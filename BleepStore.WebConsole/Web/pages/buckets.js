@@ -107,13 +107,13 @@ export const page = {
             ? [icon('search'), h('h2', {}, 'Nothing found'), h('p', {}, 'No bucket matches your search.')]
             : [
                 icon('bucket'),
-                h('h2', {}, 'No buckets yet'),
+                h('h2', {}, buckets ? 'No buckets that you can list' : 'No buckets yet'),
                 h(
                   'p',
                   {},
                   may('CreateBucket')
                     ? 'Create a bucket to start storing files.'
-                    : 'If you have access to a bucket, open it by name.',
+                    : 'If you have access to a bucket, open it by name. If you had access before, it may have expired, or one of your groups may be disabled.',
                 ),
                 h('div', { class: 'buttons' }, create() || button('Open a bucket', visit)),
               ],

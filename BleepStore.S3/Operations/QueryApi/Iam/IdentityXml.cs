@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authorization;
+using BleepStore.S3.Rules.Policies;
 using BleepStore.S3.Wire.Xml;
 
 namespace BleepStore.S3.Operations.QueryApi.Iam;
@@ -97,6 +98,10 @@ internal static class IdentityXml
         document.Optional("DirectoryName", identity.Directory?.Dn);
         document.Optional("DirectorySuspension", identity.Directory?.Suspension);
         document.Optional("Description", identity.Description);
+        if (identity.InlinePolicies.Values.Select(PolicyExpiry.Find).Min() is { } end)
+        {
+            document.Time("Expiration", end);
+        }
     }
 
     private static void Tags(S3XmlWriter document, ImmutableArray<KeyValuePair<string, string>> tags) =>

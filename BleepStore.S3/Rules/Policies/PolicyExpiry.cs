@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace BleepStore.Admin.Status;
+namespace BleepStore.S3.Rules.Policies;
 
 /// <summary>Recognizes the statement with which <c>bucket create --expires</c> and the console end the access of a bucket's key.</summary>
 internal static class PolicyExpiry

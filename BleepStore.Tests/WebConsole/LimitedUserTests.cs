@@ -1,0 +1,30 @@
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Servers;
+using Microsoft.Playwright;
+
+namespace BleepStore.Tests.WebConsole;
+
+/// <summary>Tests how the console shows users whose access has ended, or covers only some names.</summary>
+[Part(Parts.Clients)]
+public sealed class LimitedUserTests(ConsoleFixture bed) : ConsoleTest(bed)
+{
+    private const string Ended =
+        "{'Effect':'Deny','Action':'*','Resource':'*','Condition':{'DateGreaterThan':{'aws:CurrentTime':'2020-01-01T00:00:00Z'}}}";
+
+    [Fact]
+    public async Task A_bucket_key_past_its_expiry_is_marked()
+    {
+        await using var server = await TestServer.StartAsync();
+        var ann = await new TestIam(server).CreateUserAsync(Ended);
+        Console = server.AdminEndpoint!;
+
+        await SignInAsync("#/users/", server.AccessKey, server.SecretKey);
+        await Row(ann.Name).GetByText("1 off").WaitForAsync();
+        await Page.GetByRole(AriaRole.Link, new() { Name = $"{ann.Name} Expired" }).ClickAsync();
+        await Page.GetByText("Access ended").WaitForAsync();
+
+        await SignOutAsync();
+        await SignInAsync("#/buckets", ann.AccessKey, ann.Secret);
+        await Page.GetByText("No buckets that you can list").WaitForAsync();
+    }
+}
