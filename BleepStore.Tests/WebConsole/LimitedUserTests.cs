@@ -27,4 +27,23 @@ public sealed class LimitedUserTests(ConsoleFixture bed) : ConsoleTest(bed)
         await SignInAsync("#/buckets", ann.AccessKey, ann.Secret);
         await Page.GetByText("No buckets that you can list").WaitForAsync();
     }
+
+    [Fact]
+    public async Task An_administrator_of_some_names_can_create_a_user_and_add_it_to_a_group()
+    {
+        await using var server = await TestServer.StartAsync();
+        var lead = await new TestIam(server).CreateUserAsync(
+            "{'Effect':'Allow','Action':'iam:List*','Resource':'*'},"
+                + "{'Effect':'Allow','Action':'iam:*','Resource':['arn:aws:iam::*:user/team-*','arn:aws:iam::*:group/team-*']}"
+        );
+        Console = server.AdminEndpoint!;
+
+        await SignInAsync("#/users/", lead.AccessKey, lead.Secret);
+        await Button("New user").First.ClickAsync();
+        await Dialog.GetByLabel("Name").FillAsync("team-ann");
+        await Button("Create user").ClickAsync();
+        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Done" }).ClickAsync();
+
+        await Button("Add: Groups").WaitForAsync();
+    }
 }

@@ -3,8 +3,10 @@ using System.Text.Json.Nodes;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
 using BleepStore.S3.Operations.QueryApi;
 using BleepStore.S3.Operations.QueryApi.Iam;
+using BleepStore.S3.Rules.Policies;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.WebConsole.Identities;
@@ -16,25 +18,40 @@ namespace BleepStore.WebConsole.Identities;
 internal sealed class IdentityPermissions(
     IEnumerable<IQueryActions> groups,
     QueryAuthorizer authorizer,
+    IPrincipalPolicies policies,
     IdentityEditor identities,
     DeletionPlanner deletions,
     ServerRoles roles,
     RoleHolders holders
 )
 {
+    private const int MaxSamples = 10;
+
+    // The actions whose resource is not known until the caller fills in a dialog.
+    private static readonly (string Action, string Type)[] OpenActions =
+    [
+        ("CreateUser", "user"),
+        ("CreateGroup", "group"),
+        ("CreateRole", "role"),
+        ("CreatePolicy", "policy"),
+        ("AddUserToGroup", "group"),
+    ];
+
     private readonly FrozenDictionary<string, QueryAction> _actions = groups
         .SelectMany(group => group.Actions)
         .Where(action => action.Service == QueryService.Iam)
         .ToFrozenDictionary(action => action.Name, StringComparer.Ordinal);
 
-    /// <summary>Writes the allowed actions on the identity in the query's <c>kind</c> and <c>name</c>. With <c>deletion</c>, writes that plan.</summary>
+    /// <summary>
+    /// Writes the allowed actions on the identity in the query's <c>kind</c> and <c>name</c>. With <c>deletion</c>, writes that plan.
+    /// Without a <c>kind</c>, writes the actions that are allowed for some name.
+    /// </summary>
     public async Task WriteAsync(HttpContext context, VerifiedRequest request)
     {
         var cancellationToken = context.RequestAborted;
-        var identity = await GetAsync(request, cancellationToken);
-        var result = request.Query.Contains("deletion")
-            ? await PlanDeletionAsync(request, identity, cancellationToken)
-            : await ListAllowedAsync(request, identity, cancellationToken);
+        var result = request.Query.Contains("kind")
+            ? await DescribeAsync(request, cancellationToken)
+            : await ListOpenAsync(request, cancellationToken);
         context.Response.ContentType = "application/json";
         await context.Response.WriteAsync(result.ToJsonString(), cancellationToken);
     }
@@ -47,6 +64,43 @@ internal sealed class IdentityPermissions(
                 step.Parameters.Select(each => KeyValuePair.Create(each.Name, (JsonNode?)each.Value))
             ),
         };
+
+    private async Task<JsonObject> DescribeAsync(VerifiedRequest request, CancellationToken cancellationToken)
+    {
+        var identity = await GetAsync(request, cancellationToken);
+        return request.Query.Contains("deletion")
+            ? await PlanDeletionAsync(request, identity, cancellationToken)
+            : await ListAllowedAsync(request, identity, cancellationToken);
+    }
+
+    // A pattern such as user/team-* matches its own text, so it serves as a sample of the names that it covers.
+    private async Task<JsonObject> ListOpenAsync(VerifiedRequest request, CancellationToken cancellationToken)
+    {
+        var query = new QueryRequest(S3Query.Empty, request.Caller, request.Incoming);
+        var patterns = (await policies.FindAsync(query.Caller, cancellationToken))
+            .All.SelectMany(policy => policy.Statements)
+            .Where(statement => statement is { Effect: PolicyEffect.Allow, Resources.IsNegated: false })
+            .SelectMany(statement => statement.Resources!.Patterns, (_, resource) => resource.Source)
+            .ToList();
+        var allowed = new JsonArray();
+        foreach (var (action, type) in OpenActions)
+        {
+            var samples = patterns
+                .Where(pattern => pattern.Contains($":{type}/", StringComparison.Ordinal))
+                .Take(MaxSamples)
+                .Prepend($"arn:aws:iam::{query.Caller.AccountNumber}:{type}/any");
+            foreach (var sample in samples)
+            {
+                if (await authorizer.IsAllowedAsync(query, $"iam:{action}", sample, cancellationToken))
+                {
+                    allowed.Add((JsonNode)action);
+                    break;
+                }
+            }
+        }
+
+        return new JsonObject { ["actions"] = allowed };
+    }
 
     // A caller who may not read the identity does not learn whether it exists.
     private async Task<IdentityRecord> GetAsync(VerifiedRequest request, CancellationToken cancellationToken)

@@ -64,18 +64,6 @@ export function rejectPlaceholder(document) {
   if (document.includes(':::BUCKET')) throw new Error('Replace BUCKET with the name of a bucket.');
 }
 
-const rights = new WeakMap();
-
-/** Tests for write access with an empty CreateUser request. IAM checks permissions before it validates parameters. */
-export async function mayChange({ session, iam }) {
-  if (session.arn.endsWith(':root')) return true;
-  if (!rights.has(session))
-    rights.set(
-      session,
-      iam('CreateUser', {}).then(
-        () => true,
-        e => e.status !== 403,
-      ),
-    );
-  return rights.get(session);
-}
+/** Resolves to the IAM actions that the user may call on an identity, given as its `kind` and `name`, or else for some new name. */
+export const allowedActions = async ({ admin, signal }, identity = {}) =>
+  (await admin('GET', '/console/identity-rights', { query: identity, signal })).actions;

@@ -15,7 +15,7 @@ import { showSecret } from '../panels/secret.js';
 import { askToDelete } from './deletion.js';
 import { granting } from './grant.js';
 import { discardPolicy } from './granted-policies.js';
-import { documentIn, kinds, listed, mayChange, rejectPlaceholder, saveInlinePolicy } from './iam.js';
+import { allowedActions, documentIn, kinds, listed, rejectPlaceholder, saveInlinePolicy } from './iam.js';
 import { policyCheck } from './policy-check.js';
 import { isExpired, isInDirectory, readIdentity, stateBadge, status } from './state.js';
 
@@ -385,9 +385,9 @@ export async function identityPage(page, place, name) {
     admin: changing(admin, method => method !== 'GET'),
   };
   const identity = await readIdentity(page.iam, kind, name),
-    { actions } = await admin('GET', '/console/identity-rights', { query: { kind: kind.one, name }, signal }),
+    actions = await allowedActions(page, { kind: kind.one, name }),
     may = pattern => actions.some(action => pattern.test(action)),
-    mayJoin = place === 'users' && (await mayChange(page));
+    mayJoin = place === 'users' && (await allowedActions(page)).includes('AddUserToGroup');
   const gone = () => {
     say(`${name} deleted`);
     location.hash = href('users/*part', { part: place === 'users' ? '' : place });

@@ -14,7 +14,7 @@ import { explainPolicy, identityExamples, policySummary, policyText, summaryLimi
 import { askToDelete } from './deletion.js';
 import { granting } from './grant.js';
 import { keys, newKey } from './identity.js';
-import { documentIn, kinds, listed, NAME, pageOf, rejectPlaceholder } from './iam.js';
+import { allowedActions, documentIn, kinds, listed, NAME, pageOf, rejectPlaceholder } from './iam.js';
 import { stateBadge } from './state.js';
 import * as userSummary from './user-summary.js';
 
@@ -132,8 +132,9 @@ function create({ iam, session }, place, grid) {
 }
 
 /** Returns the list and its create button. */
-export function list(context, place, may) {
+export async function list(context, place) {
   const { iam, signal } = context,
+    may = (await allowedActions(context)).includes(`Create${kinds[place]?.word ?? 'Policy'}`),
     { action, list: members, picture, none, hint, button: label } = about[place],
     isPolicy = place === 'policies',
     summary = place === 'users' ? userSummary : undefined;
@@ -269,14 +270,14 @@ async function holdersOf(iam, arn) {
 }
 
 /** Renders the details page for a managed policy. */
-export async function managedPolicy(context, arn, may) {
+export async function managedPolicy(context, arn) {
   const { iam, signal } = context;
-  const isOwn = !arn.startsWith('arn:aws:iam::aws:');
-  const holders = await holdersOf(iam, arn);
+  const holders = await holdersOf(iam, arn),
+    policy = { kind: 'policy', name: arn.split('/').pop() },
+    actions = arn.startsWith('arn:aws:iam::aws:') ? [] : await allowedActions(context, policy);
   const remove = async () => {
     const isGone = await askToDelete(context, {
-      kind: 'policy',
-      name: arn.split('/').pop(),
+      ...policy,
       title: 'Delete this policy?',
       text: holders.length ? 'It will be detached from all users, groups and roles.' : 'This cannot be undone.',
       around: write =>
@@ -293,7 +294,7 @@ export async function managedPolicy(context, arn, may) {
     }
   };
   return panels(
-    group('Summary', permissions({ iam, signal }, arn, may && isOwn)),
+    group('Summary', permissions({ iam, signal }, arn, actions.includes('CreatePolicyVersion'))),
     group(
       'Attached to',
       line('Users, groups and roles', signal, () => ({
@@ -308,8 +309,7 @@ export async function managedPolicy(context, arn, may) {
           ),
       })),
     ),
-    may &&
-      isOwn &&
+    actions.includes('DeletePolicy') &&
       group(
         'Danger zone',
         line('Delete this policy', signal, () => ({

@@ -2,7 +2,7 @@
 import { accounts } from '../administration/accounts.js';
 import { directory } from '../administration/directory.js';
 import { identityPage } from '../administration/identity.js';
-import { kinds, mayChange } from '../administration/iam.js';
+import { kinds } from '../administration/iam.js';
 import { withKey } from '../administration/key.js';
 import { list, managedPolicy, self } from '../administration/lists.js';
 import { heading } from '../lib/page.js';
@@ -38,11 +38,9 @@ export const page = {
 };
 
 async function view(context) {
-  const [place, name] = split(context.params.part),
-    may = await mayChange(context);
+  const [place, name] = split(context.params.part);
   if (name && (place === 'policies' || Object.hasOwn(kinds, place))) {
-    const found =
-      place === 'policies' ? await managedPolicy(context, name, may) : await identityPage(context, place, name);
+    const found = place === 'policies' ? await managedPolicy(context, name) : await identityPage(context, place, name);
     const title = name.split('/').pop(),
       mark =
         !name.startsWith('arn:aws:iam::aws:') &&
@@ -57,7 +55,7 @@ async function view(context) {
         ? directory(context)
         : place === 'you'
           ? { element: self(context) }
-          : list(context, place, may);
+          : await list(context, place);
   const links = Object.keys(labels).filter(
     p =>
       (p !== 'accounts' && p !== 'directory') ||
