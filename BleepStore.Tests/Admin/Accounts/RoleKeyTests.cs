@@ -79,6 +79,19 @@ public sealed class RoleKeyTests : IAsyncLifetime
         (created.Status, deleted.Status).ShouldBe((200, 200));
     }
 
+    [Fact]
+    public async Task A_person_sees_the_last_use_of_their_keys()
+    {
+        var session = await SignInAsync();
+        var key = await CreateKeyAsync(session);
+        var program = new QueryClient(_server, key["AccessKeyId"]!, key["SecretAccessKey"]!);
+        (await program.StsAsync("GetCallerIdentity")).Ok();
+
+        var listed = await session.IamAsync("ListAccessKeys");
+
+        listed["LastUsedDate"].ShouldNotBeNull();
+    }
+
     private static async Task<QueryResult> CreateKeyAsync(QueryClient session) =>
         (await session.IamAsync("CreateAccessKey")).Ok();
 

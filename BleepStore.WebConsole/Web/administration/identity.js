@@ -51,12 +51,14 @@ async function askNewKey(iam, user) {
   return xml && showKey(xml, user);
 }
 
-/** Resolves to a sentence about a key's last use, or to undefined if that is unknown or the user may not see it. */
-export async function lastUseOf(iam, key) {
-  const xml = await iam('GetAccessKeyLastUsed', { AccessKeyId: text(key, 'AccessKeyId') }).catch(() => undefined),
-    [last, since] = ['LastUsedDate', 'UnusedSince'].map(name => xml && text(xml, name));
+/** Returns a sentence about a key's last use, or undefined if that is unknown. */
+export function describeUse(xml) {
+  const [last, since] = ['LastUsedDate', 'UnusedSince'].map(name => text(xml, name));
   return last ? `Last used ${date(last)}` : since && `Not used since ${date(since)}`;
 }
+
+const lastUseOf = (iam, key) =>
+  iam('GetAccessKeyLastUsed', { AccessKeyId: text(key, 'AccessKeyId') }).then(describeUse, () => undefined);
 
 function showKey(xml, user) {
   return showSecret(

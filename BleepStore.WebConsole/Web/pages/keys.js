@@ -1,6 +1,6 @@
 // The access keys that users create for themselves. Those of directory and OpenID Connect users always expire.
 import { listed } from '../administration/iam.js';
-import { describeKey, keyBadge, keyOptions, keys as userKeys, lastUseOf } from '../administration/identity.js';
+import { describeKey, describeUse, keyBadge, keyOptions, keys as userKeys } from '../administration/identity.js';
 import { withKey } from '../administration/key.js';
 import { ask, confirm } from '../lib/dialogs.js';
 import { h } from '../lib/dom.js';
@@ -55,14 +55,13 @@ async function create({ session, settings }) {
 const ownKeys = context =>
   line('Your keys', context.signal, async changed => {
     const found = await listed(context.iam, 'ListAccessKeys', 'AccessKeyMetadata');
-    const uses = await Promise.all(found.map(key => lastUseOf(context.iam, key)));
-    const describe = (key, i) => {
+    const describe = key => {
       const id = text(key, 'AccessKeyId'),
         send = () => context.iam('DeleteAccessKey', { AccessKeyId: id }).then(() => true, explained);
       return {
         title: h('code', {}, id),
         badge: keyBadge(key),
-        text: [...describeKey(key), uses[i]],
+        text: [...describeKey(key), describeUse(key)],
         actions: [
           [
             'Delete',

@@ -8,7 +8,12 @@ using BleepStore.S3.Wire.Protocol;
 namespace BleepStore.S3.Operations.QueryApi.Iam;
 
 /// <summary>Handles the access key actions without a <c>UserName</c> for the callers that <see cref="SelfServiceKeys"/> covers.</summary>
-internal sealed class OwnKeyActions(SelfServiceKeys rules, CredentialStore credentials, IdentityEditor identities)
+internal sealed class OwnKeyActions(
+    SelfServiceKeys rules,
+    CredentialStore credentials,
+    IdentityEditor identities,
+    KeyUsage usage
+)
 {
     public async ValueTask<QueryResponse> CreateAsync(QueryRequest request, CancellationToken cancellationToken)
     {
@@ -51,11 +56,25 @@ internal sealed class OwnKeyActions(SelfServiceKeys rules, CredentialStore crede
         var (page, next) = IamPaginator.Page(request, await ListKeysAsync(request, cancellationToken), key =>
             key.AccessKey
         );
+
+        // These callers have no policy that allows GetAccessKeyLastUsed.
+        var uses = new Dictionary<string, KeyActivity>(StringComparer.Ordinal);
+        foreach (var listed in page)
+        {
+            uses[listed.AccessKey] = await usage.FindAsync(listed, cancellationToken);
+        }
+
         return QueryResponse.FromXml(xml =>
         {
             xml.Members("AccessKeyMetadata", page, (member, key) =>
-                AccessKeyActions.WriteKey(member, key.PrincipalId, key)
-            );
+            {
+                AccessKeyActions.WriteKey(member, key.PrincipalId, key);
+                var (lastUsed, unusedSince) = uses[key.AccessKey];
+                if ((lastUsed ?? unusedSince) is { } date)
+                {
+                    member.Time(lastUsed is null ? "UnusedSince" : "LastUsedDate", date);
+                }
+            });
             xml.Page(next);
         });
     }
