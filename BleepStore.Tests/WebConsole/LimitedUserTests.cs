@@ -1,10 +1,11 @@
+using BleepStore.Tests.Admin.Accounts;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Servers;
 using Microsoft.Playwright;
 
 namespace BleepStore.Tests.WebConsole;
 
-/// <summary>Tests how the console shows users whose access has ended, or covers only some names.</summary>
+/// <summary>Tests how the console shows users whose access has ended or is limited.</summary>
 [Part(Parts.Clients)]
 public sealed class LimitedUserTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
@@ -45,5 +46,21 @@ public sealed class LimitedUserTests(ConsoleFixture bed) : ConsoleTest(bed)
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Done" }).ClickAsync();
 
         await Button("Add: Groups").WaitForAsync();
+    }
+
+    [Fact]
+    public async Task A_server_role_opens_the_replication_status_of_a_bucket()
+    {
+        await using var server = await TestServer.StartAsync();
+        var iam = new TestIam(server);
+        var bucket = await iam.CreateBucketAsync();
+        var ann = await iam.CreateUserAsync("{'Effect':'Allow','Action':'sts:TagSession','Resource':'*'}");
+        (await iam.Root.IamAsync("AttachUserPolicy", ("UserName", ann.Name), ("PolicyArn", TeamSite.Viewer))).Ok();
+        Console = server.AdminEndpoint!;
+
+        await SignInAsync($"#/buckets/{bucket}/objects/", ann.AccessKey, ann.Secret);
+        await Link("Replication").ClickAsync();
+
+        await Page.GetByText("No replication rules").WaitForAsync();
     }
 }

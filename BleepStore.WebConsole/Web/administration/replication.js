@@ -9,7 +9,7 @@ import { figures, live, verdict } from './overview.js';
 const PAGE_SIZE = 100;
 const LOOKS = { good: ['good', 'check'], working: ['', 'refresh'], error: ['bad', 'alert'] };
 
-export function replication({ admin, signal }, bucket) {
+export function replication({ admin, session, signal }, bucket) {
   const path = `/admin/buckets/${encodeURIComponent(bucket)}/replication`;
 
   // The status includes only the first failures. This counts the pages that the user has requested for each destination.
@@ -68,12 +68,13 @@ export function replication({ admin, signal }, bucket) {
           'div',
           { class: 'headline' },
           headline(status),
-          h(
-            'div',
-            { class: 'buttons' },
-            state === 'failing' && action('Retry now', () => send('resume')),
-            state === 'paused' ? action('Resume', resume) : action('Pause', () => send('pause')),
-          ),
+          session.has('operate') &&
+            h(
+              'div',
+              { class: 'buttons' },
+              state === 'failing' && action('Retry now', () => send('resume')),
+              state === 'paused' ? action('Resume', resume) : action('Pause', () => send('pause')),
+            ),
         ),
         totals(status, time),
         list('Failed changes', status.failures.map(failure)),

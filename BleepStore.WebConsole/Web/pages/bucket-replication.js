@@ -1,4 +1,4 @@
-// The bucket's Replication tab. It uses the admin API, so only the server's administrator sees it.
+// The bucket's Replication tab. It uses the admin API, so it needs root or a server role.
 import { withKey } from '../administration/key.js';
 import { replication } from '../administration/replication.js';
 import { rules } from '../buckets/replication-rules.js';
@@ -14,7 +14,7 @@ export const page = {
   route: 'buckets/:bucket/replication',
   title: ({ bucket }) => `Replication of ${bucket}`,
   menu: { place: 'bucket', order: 45, label: 'Replication' },
-  needs: 'server',
+  needs: 'view',
 
   render: context =>
     withKey(context, async () => {
@@ -23,7 +23,8 @@ export const page = {
       return [
         heading({ crumbs: [['Buckets', href('buckets')], [bucket]], tabs: context.tabs(may) }),
         declared('bucket', source),
-        may('PutBucketReplication') &&
+        context.session.has('server') &&
+          may('PutBucketReplication') &&
           h('div', { class: 'panels full' }, group('Configuration', rules(context, bucket))),
         await replication(context, bucket),
       ];
