@@ -42,6 +42,7 @@ public sealed class RoleKeyTests : IAsyncLifetime
     }
 
     [Fact]
+    [Part(Parts.Slow)]
     public async Task An_ordinary_key_of_the_user_who_stores_them_cannot_replace_their_secret()
     {
         var first = await CreateKeyAsync(await SignInAsync());

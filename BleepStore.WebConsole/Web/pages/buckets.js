@@ -113,7 +113,7 @@ export const page = {
                   {},
                   may('CreateBucket')
                     ? 'Create a bucket to start storing files.'
-                    : 'If you have access to a bucket, open it by name. If you had access before, it may have expired, or one of your groups may be disabled.',
+                    : 'If you have access to a bucket, open it by name. Access also ends when a key expires or a group is disabled.',
                 ),
                 h('div', { class: 'buttons' }, create() || button('Open a bucket', visit)),
               ],
