@@ -57,7 +57,7 @@ internal sealed class RootKeyRoutes(
     {
         // The operator may delete a key because of the answer.
         using var consistency = ReadConsistency.RequireLatest();
-        var usage = new KmsKeyUsage(metadata, new KmsKeyRing(options.Encryption.KmsKeys));
+        var usage = new KmsKeyUsage(metadata, new KmsKeyRing(options.Encryption.KmsKeys), rootKey);
         var uses = (await usage.CountAsync(isEnough: null, cancellationToken)).Values;
         missing.Problems = [.. uses.Select(use => use.FindProblem()).OfType<string>()];
         return AdminResponse.Ok(new KeyUsageView(rootKey.Id, [.. uses]));

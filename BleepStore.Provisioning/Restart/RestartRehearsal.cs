@@ -166,7 +166,7 @@ internal sealed class RestartRehearsal(
 
         // Startup does not wait for the remaining parts.
         _step = RestartStep.KmsKeys;
-        await CheckLostKmsKeysAsync(options, cancellationToken);
+        await CheckLostKmsKeysAsync(options, rootKey, cancellationToken);
         await CheckKmsKeysAsync(options, cancellationToken);
 
         _step = RestartStep.Tiers;
@@ -221,9 +221,12 @@ internal sealed class RestartRehearsal(
     }
 
     // This is not a failure, because the key may have no objects, or may have been destroyed on purpose.
-    private async Task CheckLostKmsKeysAsync(BleepStoreOptions options, CancellationToken cancellationToken)
+    private async Task CheckLostKmsKeysAsync(
+        BleepStoreOptions options,
+        RootKey rootKey,
+        CancellationToken cancellationToken
+    )
     {
-        var hasOtherMaterial = false;
         var configured = new KmsKeyRing(options.Encryption.KmsKeys);
         foreach (var running in server.Options.Encryption.KmsKeys)
         {
@@ -239,21 +242,26 @@ internal sealed class RestartRehearsal(
             {
                 var change = next is null ? "is no longer in encryption.kms.keys" : "has other material now";
                 _findings.Risks.Add($"The {running} {change}. After a restart, its objects would be unreadable.");
-                hasOtherMaterial |= next is not null;
             }
         }
 
-        if (!hasOtherMaterial || options.Server.IsReadOnly)
+        if (!configured.Keys.Any(MayReplaceMaterial) || options.Server.IsReadOnly)
         {
             return;
         }
 
-        var check = new KmsKeyCheck(Metadata, configured, TimeProvider.System);
+        var check = new KmsKeyCheck(Metadata, configured, rootKey, TimeProvider.System);
         if (await check.FindConflictAsync(cancellationToken) is { } conflict)
         {
             _findings.Failures.Add(_step.Fail(conflict, starts: false));
         }
     }
+
+    // The comparison can scan all objects, so it skips a new ID that no object is known to use.
+    private bool MayReplaceMaterial(KmsKey next) =>
+        new KmsKeyRing(server.Options.Encryption.KmsKeys).Find(next.Id) is { } running
+            ? !next.Material.SequenceEqual(running.Material)
+            : ObjectKeys.IsManagedKey(next.Id) || server.Store.KmsKeyProblems.Length > 0;
 
     private async Task CheckKmsKeysAsync(BleepStoreOptions options, CancellationToken cancellationToken)
     {

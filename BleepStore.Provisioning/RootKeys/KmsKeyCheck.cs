@@ -7,7 +7,7 @@ namespace BleepStore.Provisioning.RootKeys;
 /// <summary>
 /// Compares the configured SSE-KMS keys with the <see cref="KmsKeyLedger"/> at startup (ADR 119). It scans the objects only if they differ.
 /// </summary>
-internal sealed class KmsKeyCheck(IMetadataStore metadata, KmsKeyRing keys, TimeProvider time)
+internal sealed class KmsKeyCheck(IMetadataStore metadata, KmsKeyRing keys, RootKey rootKey, TimeProvider time)
 {
     private readonly KmsKeyLedger _ledger = new(metadata, time);
 
@@ -54,6 +54,7 @@ internal sealed class KmsKeyCheck(IMetadataStore metadata, KmsKeyRing keys, Time
     private async Task<List<Difference>> CompareAsync(CancellationToken cancellationToken)
     {
         var recorded = await _ledger.ReadAsync(cancellationToken);
+        var stored = await ProtectedKeys.ReadAsync(metadata, cancellationToken);
         var configured = keys.Keys.ToDictionary(
             key => KmsKeyRing.ResourceOf(key.Id),
             FingerprintOf,
@@ -63,7 +64,7 @@ internal sealed class KmsKeyCheck(IMetadataStore metadata, KmsKeyRing keys, Time
         Dictionary<string, KmsKeyUse> uses = [];
         if (doubtful.Count > 0)
         {
-            uses = await new KmsKeyUsage(metadata, keys).CountAsync(
+            uses = await new KmsKeyUsage(metadata, keys, rootKey).CountAsync(
                 found => doubtful.TrueForAll(id => IsDecided(found.GetValueOrDefault(id))),
                 cancellationToken
             );
@@ -72,7 +73,7 @@ internal sealed class KmsKeyCheck(IMetadataStore metadata, KmsKeyRing keys, Time
         return
         [
             .. doubtful
-                .Union(configured.Keys.Where(id => !recorded.ContainsKey(id)), StringComparer.Ordinal)
+                .Union(configured.Keys.Where(IsChanged), StringComparer.Ordinal)
                 .Union(uses.Values.Where(use => !use.Configured).Select(use => use.Id), StringComparer.Ordinal)
                 .Select(id => new Difference(
                     id,
@@ -82,27 +83,32 @@ internal sealed class KmsKeyCheck(IMetadataStore metadata, KmsKeyRing keys, Time
                 )),
         ];
 
-        bool IsInDoubt(string id) =>
-            configured.GetValueOrDefault(id) is var fingerprint
-            && fingerprint != KmsKeyLedger.Unknown
-            && fingerprint != recorded.GetValueOrDefault(id);
+        bool IsChanged(string id) => configured.GetValueOrDefault(id) != recorded.GetValueOrDefault(id);
+
+        bool IsInDoubt(string id) => IsChanged(id) && configured.GetValueOrDefault(id) != KmsKeyLedger.Unknown;
 
         static bool IsDecided(KmsKeyUse? use) => use is not null && (!use.Configured || use.Versions > use.Unreadable);
 
-        // A key service keeps every material that its key has had.
-        static string FingerprintOf(KmsKey key) =>
-            key.Service is null ? RootKey.FingerprintOf(key.Material) : KmsKeyLedger.Unknown;
+        // The store keeps every material that a key service has wrapped.
+        string FingerprintOf(KmsKey key) =>
+            KmsKeyUsage.IsWrapped(key, stored) ? KmsKeyLedger.Unknown : RootKey.FingerprintOf(key.Material);
     }
 
     private async Task<string?> FindConflictAsync(List<Difference> differences, CancellationToken cancellationToken)
     {
         const string advice = "Restore the original material in encryption.kms.keys, and give new material a new ID.";
-        foreach (var (id, recorded, _, use) in differences)
+        foreach (var (id, recorded, configured, use) in differences)
         {
+            if (configured == KmsKeyLedger.Unknown)
+            {
+                continue;
+            }
+
             // Release 0.9.0 could encrypt with two materials under one ID. Either may start, so that its objects can be copied.
             if (use is { Configured: true, Versions: > 0 } && use.Unreadable == use.Versions)
             {
-                return $"KMS key {id} has other material than its objects were encrypted with, such as {use.Example}. {advice}";
+                var builtIn = ObjectKeys.IsManagedKey(id) ? " If they use the built-in key, remove this entry." : "";
+                return $"KMS key {id} has other material than its objects were encrypted with, such as {use.Example}. {advice}{builtIn}";
             }
 
             var isReplaced = use is { Configured: true, Versions: 0 } && recorded is not (null or KmsKeyLedger.Unknown);

@@ -238,7 +238,8 @@ internal static class StoreOpener
         {
             var rootKey = await OpenRootKeyAsync(options, environment, store.Metadata, cancellationToken);
             await StoreRefusals.RequireNoneAsync(store.Metadata, rootKey, options, cancellationToken);
-            var kmsKeys = new KmsKeyCheck(store.Metadata, new KmsKeyRing(options.Encryption.KmsKeys), environment.Time);
+            var configured = new KmsKeyRing(options.Encryption.KmsKeys);
+            var kmsKeys = new KmsKeyCheck(store.Metadata, configured, rootKey, environment.Time);
             return new OpenedStore(store.Metadata, store.Storage, store.Metadata.StoreId, store.Boot, rootKey)
             {
                 KmsKeyProblems = await kmsKeys.InspectAsync(cancellationToken),

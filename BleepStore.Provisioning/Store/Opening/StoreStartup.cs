@@ -443,7 +443,8 @@ internal sealed class StoreStartup(
 
     private async Task<OpenedStore> RecordKmsKeysAsync(OpenedStore store, CancellationToken cancellationToken)
     {
-        var check = new KmsKeyCheck(store.Metadata, new KmsKeyRing(options.Encryption.KmsKeys), environment.Time);
+        var keys = new KmsKeyRing(options.Encryption.KmsKeys);
+        var check = new KmsKeyCheck(store.Metadata, keys, store.RootKey, environment.Time);
         return store with { KmsKeyProblems = await check.RecordAsync(cancellationToken) };
     }
 

@@ -364,6 +364,35 @@ public sealed class RestartOracleTests : IAsyncDisposable
         (await _bed.CanReadAsync()).ShouldBeFalse();
     }
 
+    [Fact]
+    [Part(Parts.Services)]
+    public async Task Predicts_that_a_key_service_cannot_replace_the_material_of_a_used_key()
+    {
+        await using var vault = await VaultServer.StartAsync("documents");
+        _bed.Settings["encryption.kms.keys.0.id"] = "documents";
+        _bed.Settings["encryption.kms.keys.0.material"] = Convert.ToBase64String(new byte[32]);
+        await _bed.StartAsync();
+        await _bed.PutAsync(request => request.ServerSideEncryptionMethod = ServerSideEncryptionMethod.AWSKMS);
+
+        vault.ConfigureKms(_bed.Settings, "documents");
+        _bed.Edit("encryption.kms.keys.0.material", value: null);
+
+        await _bed.ShouldPredictAsync("kms_keys");
+    }
+
+    [Fact]
+    [Part(Parts.Slow)]
+    public async Task Predicts_that_a_configured_key_cannot_replace_the_built_in_key()
+    {
+        await _bed.StartAsync();
+        await _bed.PutAsync(request => request.ServerSideEncryptionMethod = ServerSideEncryptionMethod.AWSKMS);
+
+        _bed.Edit("encryption.kms.keys.0.id", "alias/aws/s3");
+        _bed.Edit("encryption.kms.keys.0.material", Convert.ToBase64String(new byte[32]));
+
+        await _bed.ShouldPredictAsync("kms_keys");
+    }
+
     private static void DeclarePolicy(RestartBed bed, string file)
     {
         bed.Edit("auth.policies.0.name", "read");

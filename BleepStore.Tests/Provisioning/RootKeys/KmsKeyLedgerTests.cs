@@ -54,6 +54,30 @@ public sealed class KmsKeyLedgerTests : RestoreScenario
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task The_built_in_key_does_not_pass_for_a_removed_key_that_had_its_alias(bool hasStoreKey)
+    {
+        const string alias = "alias/aws/s3";
+        Configure(Original, seed: 1);
+        Original.Settings["encryption.kms.keys.0.id"] = alias;
+        await Original.StartAsync();
+        await PutWithDefaultKeyAsync("configured");
+        if (hasStoreKey)
+        {
+            await PutEncryptedAsync("secret");
+        }
+
+        await StartAsync(Original, seed: null);
+
+        (await ExpectAsync(Original, ExitCodes.Failure, "status")).ShouldContain($"KMS key {alias} is missing");
+        await PutWithDefaultKeyAsync("built-in");
+        (await ExpectAsync(Original, ExitCodes.Failure, "key", "usage")).ShouldContain("files/configured");
+        await Original.DeleteAsync("configured");
+        (await Original.RunSuccessfullyAsync("key", "usage")).ShouldNotContain(alias);
+    }
+
+    [Theory]
     [InlineData(null)]
     [InlineData(2)]
     public async Task A_verification_and_a_restore_name_the_key_that_they_lack(int? seed)
@@ -103,6 +127,18 @@ public sealed class KmsKeyLedgerTests : RestoreScenario
         Configure(store, seed);
         return store.StartAsync();
     }
+
+    private async Task PutWithDefaultKeyAsync(string key) =>
+        await Original.Server.Client.PutObjectAsync(
+            new()
+            {
+                BucketName = Bucket,
+                Key = key,
+                ContentBody = key,
+                ServerSideEncryptionMethod = Amazon.S3.ServerSideEncryptionMethod.AWSKMS,
+            },
+            Token
+        );
 
     private async Task BackUpObjectAsync()
     {

@@ -3,6 +3,7 @@ using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Metadata;
 using BleepStore.Provisioning.RootKeys;
+using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Tests.Maintenance.Ownership;
 using BleepStore.Tests.Support.Servers;
@@ -158,6 +159,30 @@ public sealed class ProtectedKmsKeyTests : IAsyncDisposable
 
     [Fact]
     [Part(Parts.Services)]
+    public async Task A_key_service_does_not_replace_the_material_of_a_used_key()
+    {
+        const string setting = "encryption.kms.keys.0.material";
+        await using var vault = await VaultServer.StartAsync("documents");
+        var material = Convert.ToBase64String(SeededBytes.Create(32, seed: 1));
+        (_store.Settings["encryption.kms.keys.0.id"], _store.Settings[setting]) = ("documents", material);
+        await _store.StartAsync();
+        (await TryPutAsync(Client, "documents/old")).ShouldBe(Ok);
+        await _store.StopAsync();
+        vault.ConfigureKms(_store.Settings, "documents");
+
+        _store.Settings.Remove(setting);
+        await CheckShouldLackKeyAsync();
+        (await Should.ThrowAsync<Exception>(() => _store.StartAsync())).Message.ShouldContain("has other material");
+        _store.Settings[setting] = Convert.ToBase64String(SeededBytes.Create(32, seed: 2));
+        (await Should.ThrowAsync<Exception>(() => _store.StartAsync())).Message.ShouldContain("has other material");
+
+        _store.Settings[setting] = material;
+        await _store.StartAsync();
+        (await TryGetAsync(Client, "documents/old")).ShouldBe(Ok);
+    }
+
+    [Fact]
+    [Part(Parts.Services)]
     public async Task Material_that_was_removed_too_early_is_reported_and_can_be_added_again()
     {
         const string setting = "encryption.kms.keys.0.material";
@@ -168,8 +193,12 @@ public sealed class ProtectedKmsKeyTests : IAsyncDisposable
         (await TryPutAsync(Client, "documents/old")).ShouldBe(Ok);
         _store.Settings.Remove(setting);
         vault.ConfigureKms(_store.Settings, "documents");
-        await _store.StopAsync();
-        await CheckShouldLackKeyAsync();
+
+        // Release 0.9.0 started with these settings, and generated new material.
+        var withService = new Dictionary<string, string>();
+        vault.ConfigureKms(withService, "documents");
+        var cache = _store.Server.Services.GetRequiredService<KmsKeyCache>();
+        (await cache.CheckAsync(Load(withService).Encryption.KmsKeys[0], mayCreate: true, Token)).ShouldBeNull();
         await _store.StartAsync();
         (await TryPutAsync(Client, "documents/new")).ShouldBe(Ok);
         (await _store.RunAsync("check", "--deep", "--online")).Output.ShouldContain("No material of key documents");
