@@ -3,6 +3,8 @@ using BleepStore.Cluster.Peers;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Sections;
+using BleepStore.Maintenance.MetadataLogs;
+using BleepStore.Maintenance.Snapshots;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Sqlite;
 using BleepStore.Provisioning.RootKeys;
@@ -217,6 +219,47 @@ internal sealed class ClusterConversion : IAsyncDisposable
                 now,
                 cancellationToken
             );
+        }
+    }
+
+    /// <summary>
+    /// Removes the node's root keys from the pool's metadata snapshots, which a cluster never replaces. With such a snapshot, the old key
+    /// would also open the objects that the cluster encrypts later. Any other key stays, because it may exist nowhere else.
+    /// </summary>
+    public static void RemoveKeysFromDisks(OpenedStore store, BleepStoreOptions options, Action<string> warn)
+    {
+        if (store.Disks is not { } pool)
+        {
+            return;
+        }
+
+        string[] ids = [.. store.RootKey.Ids.Union(ListKeyFileIds(options), StringComparer.Ordinal)];
+        foreach (var disk in MetadataDisks.ListOnline(pool.Disks))
+        {
+            try
+            {
+                foreach (var id in ids)
+                {
+                    new SnapshotFolder(disk.Path).RemoveKey(id);
+                    KeptMetadata.RemoveKey(disk.Path, id);
+                }
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                warn($"Failed to remove the root key from the metadata snapshots on {disk.Path}: {e.Message}");
+            }
+        }
+    }
+
+    private static IEnumerable<string> ListKeyFileIds(BleepStoreOptions options)
+    {
+        try
+        {
+            return RootKeyFile.Open(options.RootKeyPath, fromEnvironment: null, mayCreate: false).Ids;
+        }
+        catch (RootKeyException)
+        {
+            return [];
         }
     }
 
