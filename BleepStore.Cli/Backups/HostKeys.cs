@@ -13,7 +13,7 @@ internal sealed class HostKeys(BackupArguments arguments, IReadOnlyDictionary<st
     private readonly BleepStoreOptions _options = Load(arguments, environment);
 
     /// <summary>Returns the configuration, with the SSE-KMS keys that an encrypted target holds.</summary>
-    public BleepStoreOptions For(SnapshotManifest manifest) => ConfigurationBackup.WithKmsKeys(_options, manifest);
+    public BleepStoreOptions For(SnapshotManifest manifest) => ConfigurationBackup.AddKmsKeys(_options, manifest);
 
     /// <inheritdoc cref="RootKeyFile.Locate"/>
     public string? Locate(string id) => RootKeyFile.Locate(id, _options, environment);

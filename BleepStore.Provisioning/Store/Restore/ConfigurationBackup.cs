@@ -6,6 +6,7 @@ using BleepStore.Configuration;
 using BleepStore.Configuration.Declarations;
 using BleepStore.Configuration.Reading;
 using BleepStore.Configuration.Sources;
+using BleepStore.S3.Rules.Encryption;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Transfer.Backups;
 
@@ -70,12 +71,13 @@ internal static partial class ConfigurationBackup
     }
 
     /// <summary>Adds the snapshot's SSE-KMS keys to options that have neither such keys nor a configuration file.</summary>
-    public static BleepStoreOptions WithKmsKeys(BleepStoreOptions options, SnapshotManifest manifest)
+    public static BleepStoreOptions WithKmsKeys(BleepStoreOptions options, SnapshotManifest manifest) =>
+        options is { ConfigurationFile: null, Encryption.KmsKeys: [] } ? AddKmsKeys(options, manifest) : options;
+
+    /// <summary>Adds the snapshot's SSE-KMS keys whose IDs the options lack.</summary>
+    public static BleepStoreOptions AddKmsKeys(BleepStoreOptions options, SnapshotManifest manifest)
     {
-        if (
-            manifest.Configuration is not { } saved
-            || options is not { ConfigurationFile: null, Encryption.KmsKeys: [] }
-        )
+        if (manifest.Configuration is not { } saved)
         {
             return options;
         }
@@ -86,8 +88,9 @@ internal static partial class ConfigurationBackup
                 setting => SettingReader.PathOf(setting.Key),
                 setting => new SourcedValue(setting.Value, "the snapshot")
             );
-        var keys = ConfigurationLoader.Load(values).Encryption.KmsKeys;
-        return options with { Encryption = options.Encryption with { KmsKeys = keys } };
+        var own = new KmsKeyRing(options.Encryption.KmsKeys);
+        var added = ConfigurationLoader.Load(values).Encryption.KmsKeys.Where(key => own.Find(key.Id) is null);
+        return options with { Encryption = options.Encryption with { KmsKeys = own.Keys.AddRange(added) } };
     }
 
     /// <summary>Writes the files to a folder, for their owner alone, and returns them.</summary>

@@ -97,6 +97,26 @@ public sealed class KmsKeyLedgerTests : RestoreScenario
     }
 
     [Fact]
+    public async Task An_encrypted_target_is_verified_and_tested_with_its_own_keys_on_a_host_that_has_others()
+    {
+        await File.WriteAllTextAsync(PathOf("password"), "correct horse", Token);
+        string[] password = ["--password-file", PathOf("password")];
+        await StartAsync(Original, seed: 1);
+        (await KeySteps.TryPutAsync(Original.Server.Client, Name)).ShouldBe(KeySteps.Ok);
+        await BackUpAsync(Original, password);
+        var host = AddHost("new");
+        Configure(host, seed: 2);
+        host.Settings["encryption.kms.keys.0.id"] = "other";
+        var scratch = Directory.CreateDirectory(PathOf("scratch")).FullName;
+
+        await host.RunSuccessfullyAsync(["backup", "verify", Target, .. password]);
+        await host.RunSuccessfullyAsync(["backup", "test", Target, "--dir", scratch, .. password]);
+
+        // The restored store would run with the host's keys.
+        (await ExpectAsync(host, ExitCodes.Failure, ["restore", Target, .. password])).ShouldContain("KMS key payroll");
+    }
+
+    [Fact]
     public async Task A_verification_fails_on_a_host_that_lacks_the_root_key_of_encrypted_objects()
     {
         await Original.StartAsync();
