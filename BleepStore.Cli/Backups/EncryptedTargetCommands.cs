@@ -65,7 +65,7 @@ internal sealed class EncryptedTargetCommands(CommandBuilder cli, TargetOptions 
             var keys = ShellText.Quote(Path.Join(folder, ConfigurationBackup.KeysFile));
             await errors.WriteLineAsync(
                 $"bleepstore: The original's configuration and secrets are in {folder}. Move them to a safe place. "
-                    + $"To start the server with only its root credentials and SSE-KMS keys, pass --config {keys}."
+                    + $"To start the server with only its root credentials and SSE-KMS keys, first load them: set -a; . {keys}; set +a"
             );
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

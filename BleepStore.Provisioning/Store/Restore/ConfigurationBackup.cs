@@ -1,9 +1,7 @@
 using System.Text;
-using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using BleepStore.Common;
 using BleepStore.Configuration;
-using BleepStore.Configuration.Declarations;
 using BleepStore.Configuration.Reading;
 using BleepStore.Configuration.Sources;
 using BleepStore.S3.Rules.Encryption;
@@ -15,8 +13,11 @@ namespace BleepStore.Provisioning.Store.Restore;
 /// <summary>Collects a server's configuration for an encrypted backup, and writes it out again (ADR 120).</summary>
 internal static partial class ConfigurationBackup
 {
-    /// <summary>A configuration with only the credentials and keys, which names no database, provider or path.</summary>
-    public const string KeysFile = "keys.yaml";
+    /// <summary>
+    /// Environment variables with only the credentials and keys, which name no database, provider or path. As a configuration file, they
+    /// would remove every identity that the original's file declared.
+    /// </summary>
+    public const string KeysFile = "keys.env";
 
     private const int MaxFileBytes = 4 << 20;
 
@@ -27,7 +28,6 @@ internal static partial class ConfigurationBackup
         "auth.secret_key",
         "encryption.default",
     ];
-    private static readonly string[] KmsFields = ["id", "material", "accounts"];
     private static readonly string[] VariablePrefixes = [EnvironmentSettings.Prefix, "MINIO_"];
 
     [GeneratedRegex(
@@ -97,11 +97,8 @@ internal static partial class ConfigurationBackup
     /// <exception cref="IOException">The folder has another file of one of those names. Nothing was written.</exception>
     public static SavedFile[] Extract(SavedConfiguration saved, string folder)
     {
-        var keys = new SavedFile(
-            KeysFile,
-            "the root credentials and SSE-KMS keys",
-            Encoding.UTF8.GetBytes(ToYaml(saved.Keys))
-        );
+        var lines = ToLines(saved.Keys.Select(key => KeyValuePair.Create(VariableOf(key.Key), key.Value)));
+        var keys = new SavedFile(KeysFile, "the root credentials and SSE-KMS keys", Encoding.UTF8.GetBytes(lines));
         SavedFile[] files = [keys, .. saved.Files];
         if (Array.Find(files, file => Path.Exists(PathOf(file)) && !IsWritten(file)) is { } other)
         {
@@ -142,10 +139,7 @@ internal static partial class ConfigurationBackup
             .Matches(text)
             .Select(match => match.Groups["name"].Value)
             .ToHashSet(StringComparer.Ordinal);
-        var lines = environment
-            .Where(variable => used.Contains(variable.Key) || IsSetting(variable.Key))
-            .Select(variable => $"{variable.Key}={ShellText.Quote(variable.Value)}\n");
-        return string.Concat(lines.Order(StringComparer.Ordinal));
+        return ToLines(environment.Where(variable => used.Contains(variable.Key) || IsSetting(variable.Key)));
 
         static bool IsSetting(string name) =>
             Array.Exists(VariablePrefixes, prefix => name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
@@ -172,32 +166,12 @@ internal static partial class ConfigurationBackup
         return keys.Where(key => key.Value.Length > 0).ToDictionary(StringComparer.Ordinal);
     }
 
-    private static string ToYaml(Dictionary<string, string> keys)
+    private static string VariableOf(string key) =>
+        EnvironmentSettings.Prefix + key.Replace(".", "__", StringComparison.Ordinal).ToUpperInvariant();
+
+    private static string ToLines(IEnumerable<KeyValuePair<string, string>> variables)
     {
-        var root = new JsonObject();
-        foreach (var key in PortableKeys.Where(keys.ContainsKey))
-        {
-            var parts = key.Split('.');
-            (root[parts[0]] ??= new JsonObject())[parts[1]] = keys[key];
-        }
-
-        var kms = new JsonArray();
-        while (keys.ContainsKey(KmsKeyOf("id")))
-        {
-            var fields = KmsFields.Where(field => keys.ContainsKey(KmsKeyOf(field)));
-            JsonNode entry = new JsonObject(
-                fields.Select(field => KeyValuePair.Create(field, (JsonNode?)keys[KmsKeyOf(field)]))
-            );
-            kms.Add(entry);
-        }
-
-        if (kms.Count > 0)
-        {
-            (root["encryption"] ??= new JsonObject())["kms"] = new JsonObject { ["keys"] = kms };
-        }
-
-        return DeclarationWriter.ToYaml(DeclarationWriter.Escape(root)!) + "\n";
-
-        string KmsKeyOf(string field) => $"encryption.kms.keys.{kms.Count}.{field}";
+        var lines = variables.Select(variable => $"{variable.Key}={ShellText.Quote(variable.Value)}\n");
+        return string.Concat(lines.Order(StringComparer.Ordinal));
     }
 }

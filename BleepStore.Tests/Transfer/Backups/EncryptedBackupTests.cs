@@ -47,6 +47,8 @@ public sealed class EncryptedBackupTests : IAsyncDisposable
     [InlineData(false)]
     public async Task The_target_hides_everything_and_its_password_restores_everything(bool isRunning)
     {
+        _store.Settings["auth.users.0.access_key"] = "ann";
+        _store.Settings["auth.users.0.secret_key"] = "MARKER-secret";
         _store.Settings["encryption.kms.keys.0.id"] = "MARKER-key";
         _store.Settings["encryption.kms.keys.0.material_file"] = await WriteAsync("material", Material);
         await _store.StartAsync();
@@ -63,11 +65,10 @@ public sealed class EncryptedBackupTests : IAsyncDisposable
         await _restored.RunSuccessfullyAsync("restore", Target);
         var saved = Directory.GetDirectories(_restored.Home, "configuration-*").ShouldHaveSingleItem();
         (await File.ReadAllTextAsync(Path.Join(saved, "1-material"), Token)).ShouldBe(Material);
-        var keys = ConfigurationLoader.Load(
-            Path.Join(saved, "keys.yaml"),
-            new Dictionary<string, string>(),
-            new Dictionary<string, SourcedValue>()
-        );
+        var variables = (await File.ReadAllLinesAsync(Path.Join(saved, "keys.env"), Token))
+            .Select(line => line.Split('=', 2))
+            .ToDictionary(parts => parts[0], parts => parts[1].Trim('\''));
+        var keys = ConfigurationLoader.Load(EnvironmentSettings.Read(variables));
         var key = keys.Encryption.KmsKeys.ShouldHaveSingleItem();
         _restored.Settings["encryption.kms.keys.0.id"] = key.Id;
         _restored.Settings["encryption.kms.keys.0.material"] = Convert.ToBase64String(key.Material);
@@ -75,6 +76,7 @@ public sealed class EncryptedBackupTests : IAsyncDisposable
         await _restored.ShouldHaveAsync("MARKER-plain", Body);
         await _restored.ShouldHaveAsync("s3", Body);
         await _restored.ShouldHaveAsync("kms", Body);
+        await _restored.Server.CreateClient("ann", "MARKER-secret").ListBucketsAsync(Token);
     }
 
     [Fact]
