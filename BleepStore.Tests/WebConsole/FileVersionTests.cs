@@ -72,6 +72,7 @@ public sealed class FileVersionTests(ConsoleFixture fixture) : ConsoleTest(fixtu
         await OpenBucketAsync("letter.txt");
 
         await Button("Restore the version", exact: false).ClickAsync();
+        await Button("Make public").ClickAsync();
 
         await Page.GetByText(isBlocked ? "restored as a private file" : "Restored the version from").WaitForAsync();
         (await S3.GetObjectAclAsync(new() { BucketName = Bucket, Key = "letter.txt" }, Token)).Grants.Count.ShouldBe(

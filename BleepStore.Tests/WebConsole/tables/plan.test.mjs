@@ -58,6 +58,9 @@ for (const [action, sources, facts, expected] of [
   ['restore', [old], { versioning: 'Enabled', versions: [current, old] }, /^$/],
   ['restore', [old], { versioning: 'Suspended', versions: [current, old] }, /replaces the current content.*for good/],
   ['restore', [old], { versions: [current, old] }, /^If versioning is suspended/],
+  ['restore', [old], { versioning: 'Enabled', versions: [], exposed: ['k'] }, /will be public.* read k without/],
+  ['undelete', [old], { exposed: [] }, /^$/],
+  ['undelete', [old], { exposed: ['k', 'l'] }, /name is public.* read k and other files without/],
   ['rewrite', [current], { versioning: 'Suspended', versions: [current, old] }, /^$/],
   ['rewrite', [old], { versioning: 'Suspended', versions: [old, version('null')] }, /replaces the earlier version/],
   ['delete', file, { versioning: 'Enabled' }, /^$/],
@@ -71,6 +74,20 @@ for (const [action, sources, facts, expected] of [
 ])
   test(`the warnings of ${action}: ${expected}`, () =>
     assert.match(plan(action, sources, { bucket: 'b', ...facts }).warnings.join(' '), expected));
+
+// The versioning status and the oldest version, and then whether the deleted file may be restored by a copy.
+for (const [versioning, oldest, expected] of [
+  ['Enabled', version('null'), true],
+  ['Suspended', version('0'), true],
+  ['Suspended', version('null', { isMarker: true }), true],
+  ['Suspended', version('null', { key: 'other' }), true],
+  ['Suspended', version('null'), false],
+  [undefined, version('null'), false],
+])
+  test(`undeleting with versioning ${versioning} above ${JSON.stringify(oldest)}`, () => {
+    const { steps, refusals } = plan('undelete', [old], { versioning, versions: [marker, old, oldest] });
+    assert.deepEqual([steps.length, refusals.length], expected ? [1, 0] : [0, 1]);
+  });
 
 const locked = lock => version('1', { lock: { until: modified, ...lock } });
 

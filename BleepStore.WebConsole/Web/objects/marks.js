@@ -2,6 +2,7 @@
 import { button, h, icon } from '../lib/dom.js';
 import { restoreArchived } from './archived.js';
 import { isTooLong, labelOf } from './plan.js';
+import { batchesOf } from './runner.js';
 
 // The server's limit for one request.
 export const MARKS_PER_REQUEST = 50;
@@ -22,6 +23,18 @@ export const markDetails = view => ({
     return items.map(item => found[asked.indexOf(item)] ?? {});
   },
 });
+
+/** Returns some of the keys under which a file would be public, or none if there is no such key. */
+export async function findPublicKeys(s3, bucket, keys) {
+  for (const batch of batchesOf(keys, MARKS_PER_REQUEST)) {
+    const found = await s3.marks(
+      bucket,
+      batch.map(key => ({ key, planned: true })),
+    );
+    if (found.some(each => each.public)) return batch.filter((_, i) => found[i].public);
+  }
+  return [];
+}
 
 async function findDeletion({ s3, bucket, signal }, { key, isFolder }) {
   return { deleted: isFolder && !(await s3.list(bucket, key, { max: 1, delimiter: '', signal })).rows.length };

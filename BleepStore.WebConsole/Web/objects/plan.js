@@ -38,7 +38,8 @@ const planners = {
   },
   move: (items, facts) => transfer(items, facts, true),
   copy: (items, facts) => transfer(items, facts, false),
-  restore: overwrite,
+  restore,
+  undelete,
   rewrite: overwrite,
   delete: remove,
   erase,
@@ -52,6 +53,12 @@ function upload(files, { versioning, mayReplace }) {
     steps: files.filter(file => !isTooLong(file.key)).map(file => ({ ...file, replaces })),
     refusals: files.filter(file => isTooLong(file.key)).map(({ key }) => ({ key, reason: 'That name is too long.' })),
   };
+}
+
+function warnOfExposure(cause, keys = []) {
+  if (!keys.length) return [];
+  const subject = visible(keys[0]) + (keys.length > 1 ? ' and other files' : '');
+  return [`${cause} Anyone who can reach this server will be able to read ${subject} without credentials.`];
 }
 
 const foldersAbove = key => [...key.slice(0, -1).matchAll(/\//g)].map(slash => key.slice(0, slash.index + 1));
@@ -97,10 +104,8 @@ function transfer(items, facts, isMove) {
   if (refusals.length) return { refusals };
 
   const isSuspended = facts.targetVersioning === 'Suspended' || (isMove && facts.versioning === 'Suspended');
-  const subject = exposed.length === 1 ? visible(exposed[0]) : `${visible(exposed[0] ?? '')} and other files`;
   const warnings = [
-    exposed.length > 0 &&
-      `The destination is public. Anyone who can reach this server will be able to read ${subject} without credentials.`,
+    ...warnOfExposure('The destination is public.', exposed),
     isSuspended &&
       `Versioning is suspended. An earlier version that was stored without versioning under ${isMove ? 'the old or the new' : 'the new'} name is lost for good.`,
   ];
@@ -110,12 +115,33 @@ function transfer(items, facts, isMove) {
 /** Copies a version over its own key. Without versioning, that replaces the version "null". Facts: `versions`, all versions of the key. */
 function overwrite([source], { versioning, versions }) {
   const lost = versions.find(other => other.version === 'null' && !other.isMarker && other.version !== source.version);
-  if (versioning === 'Enabled' || !lost) return { steps: [source] };
+  if (versioning === 'Enabled' || !lost) return { steps: [source], warnings: [] };
   const reason = versioning === undefined ? 'If versioning is suspended,' : 'Versioning is suspended, so';
   const subject = lost.isLatest ? 'current content' : 'earlier version';
   return {
     steps: [source],
     warnings: [`${reason} this replaces the ${subject} from ${date(lost.modified)} for good. It cannot be undone.`],
+  };
+}
+
+/** Makes an earlier version current. Facts: those of `overwrite`; `exposed`, which has the key if the copy would be public. */
+function restore(sources, facts) {
+  const { steps, warnings } = overwrite(sources, facts);
+  return { steps, warnings: [...warnings, ...warnOfExposure('This version will be public.', facts.exposed)] };
+}
+
+/**
+ * Brings back deleted files, each as { key, version }. Nobody watches this task, so it leaves a file that it could restore only with a loss.
+ * Facts: `exposed`, the keys that are public; `versions`, all versions of the files that must be copied because their delete markers stay.
+ */
+function undelete(files, { versioning, versions = [], exposed }) {
+  const losesVersion = file =>
+    overwrite([file], { versioning, versions: versions.filter(({ key }) => key === file.key) }).warnings.length > 0;
+  const reason = 'Restoring this file could replace an earlier version for good. Open the file, and use Versions.';
+  return {
+    steps: files.filter(file => !losesVersion(file)),
+    refusals: files.filter(losesVersion).map(({ key }) => ({ key, reason })),
+    warnings: warnOfExposure('The name is public.', exposed),
   };
 }
 

@@ -1,10 +1,13 @@
 // Restores deleted files. A key that is not deleted is never changed.
-import { ask } from '../lib/dialogs.js';
+import { ask, confirm } from '../lib/dialogs.js';
 import { fill, h } from '../lib/dom.js';
 import { count, moment, number, visible } from '../lib/format.js';
 import { attempt, say } from '../lib/notices.js';
 import { choices } from '../panels/fields.js';
 import { restoreVersion } from './copy.js';
+import { listHistory } from './erase.js';
+import { findPublicKeys } from './marks.js';
+import { plan } from './plan.js';
 import { runJob } from './runner.js';
 
 const MOST_LISTED = 100,
@@ -43,6 +46,16 @@ async function* listDeleted(s3, bucket, item, signal) {
   } while (token);
 }
 
+async function restoreByCopy(s3, bucket, { key, version }, signal) {
+  const versioning = await s3.versioning(bucket, signal).catch(e => {
+    if (e.status !== 403) throw e;
+  });
+  const versions = versioning === 'Enabled' ? [] : await listHistory(s3, bucket, key, signal);
+  const { refusals } = plan('undelete', [{ key, version }], { versioning, versions });
+  if (refusals.length) throw new Error(refusals[0].reason);
+  await restoreVersion(s3, { bucket, key, version }, { isNew: true, signal });
+}
+
 /** Removes the files' delete markers, or copies their newest versions. Both are safe to repeat. */
 async function undelete(s3, bucket, files, ledger) {
   const { signal } = ledger;
@@ -58,11 +71,11 @@ async function undelete(s3, bucket, files, ledger) {
     if (error.code === 'AccessDenied') copied.add(files.find(file => file.key === error.key));
     else failed.set(error.key, error);
   }
-  for (const { key, version } of copied) {
+  for (const file of copied) {
     try {
-      await restoreVersion(s3, { bucket, key, version }, { isNew: true, signal });
+      await restoreByCopy(s3, bucket, file, signal);
     } catch (e) {
-      failed.set(key, e);
+      failed.set(file.key, e);
       if (e.status === 0 || signal.aborted) break;
     }
   }
@@ -112,9 +125,20 @@ async function survey(s3, bucket, item) {
   return { from: last.at(-1), to: last[0], last: sum(last), all: sum(seconds), newest };
 }
 
-/** Restores files at once. For folders, first shows what their last deletion removed. */
+async function listWarnings(s3, bucket, files) {
+  const keys = files.map(file => file.key);
+  return plan('undelete', files, { exposed: await findPublicKeys(s3, bucket, keys) }).warnings;
+}
+
+async function restoreFiles(s3, bucket, files, options) {
+  const text = (await listWarnings(s3, bucket, files)).join(' ');
+  if (text && !(await confirm({ title: `Restore ${options.name}?`, text, action: 'Make public' }))) return undefined;
+  return restoreWhere(s3, bucket, files, () => true, options);
+}
+
+/** Restores files at once, unless they would be public. For folders, first shows what their last deletion removed. */
 export const restore = attempt(async (s3, bucket, items, options) => {
-  if (!items.some(item => item.isFolder)) return restoreWhere(s3, bucket, items, () => true, options);
+  if (!items.some(item => item.isFolder)) return restoreFiles(s3, bucket, items, options);
   const surveys = new Map();
   for (const item of items) surveys.set(item, await survey(s3, bucket, item));
   const total = scope => [...surveys.values()].reduce((sum, found) => sum + found[scope], 0);
@@ -153,6 +177,8 @@ export const restore = attempt(async (s3, bucket, items, options) => {
     draw,
   );
   draw('last');
+  const sample = [...surveys.values()].flatMap(found => found.newest),
+    warnings = await listWarnings(s3, bucket, sample);
   const chosen = await ask(
     {
       title: `Restore ${options.name}?`,
@@ -162,6 +188,7 @@ export const restore = attempt(async (s3, bucket, items, options) => {
     },
     scope.element,
     list,
+    warnings.map(text => h('p', { class: 'fault' }, text)),
   );
   return chosen && restoreWhere(s3, bucket, items, isIn(chosen), options);
 });

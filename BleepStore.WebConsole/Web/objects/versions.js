@@ -11,16 +11,26 @@ import { plan } from './plan.js';
 
 const FIRST_SHOWN = 200;
 
-/** Asks if copying a version over its own key would destroy another one. `action` is 'restore' or 'rewrite'. */
+// The copy is public if its name is, or if the ACL that it takes from the version is.
+async function findExposed(s3, bucket, { key, version }) {
+  const found = await s3.marks(bucket, [
+    { key, planned: true },
+    { key, version },
+  ]);
+  return found.some(marks => marks.public) ? [key] : [];
+}
+
+/** Asks if copying a version over its own key would destroy another one, or publish it. `action` is 'restore' or 'rewrite'. */
 export async function acceptsOverwrite({ s3, bucket, may, checkVersioning }, action, source) {
   const versioning = await checkVersioning();
   const isAtRisk = !['Enabled', ''].includes(versioning) && may('ListObjectVersions');
   const versions = isAtRisk ? await listHistory(s3, bucket, source.key) : [];
-  const { warnings } = plan(action, [source], { versioning, versions });
-  return (
-    !warnings.length ||
-    !!(await confirm({ title: 'Replace a version for good?', text: warnings.join(' '), action: 'Replace' }))
-  );
+  const exposed = action === 'restore' ? await findExposed(s3, bucket, source) : [];
+  const { warnings } = plan(action, [source], { versioning, versions, exposed });
+  const question = exposed.length
+    ? { title: 'Restore this version?', action: 'Make public' }
+    : { title: 'Replace a version for good?', action: 'Replace' };
+  return !warnings.length || !!(await confirm({ ...question, text: warnings.join(' ') }));
 }
 
 /** Returns a list that loads itself. It calls `view` with a version to show, and `reload` when the current version may have changed. */
