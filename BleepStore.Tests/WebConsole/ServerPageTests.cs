@@ -159,6 +159,7 @@ public sealed class ServerPageTests(ConsoleFixture bed) : ConsoleTest(bed)
         await letter
             .GetByRole(AriaRole.Button, new() { NameRegex = new("^Drop", RegexOptions.None, TestTimeout.Limit) })
             .ClickAsync();
+        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Drop" }).ClickAsync();
         await letter.WaitForAsync(new() { State = WaitForSelectorState.Detached });
     }
 

@@ -5,7 +5,10 @@ import { bytes, count, moment, visible } from '../lib/format.js';
 import { facts } from '../panels/panels.js';
 import { hasFailed, requestLog } from './log.js';
 
-const COLUMNS = ['Time', 'Status', 'Operation', 'Bucket and key', 'User', 'Size', 'Duration'];
+const zone = new Intl.DateTimeFormat(navigator.languages, { timeZoneName: 'short' })
+  .formatToParts()
+  .find(part => part.type === 'timeZoneName').value;
+const COLUMNS = [`Time (${zone})`, 'Status', 'Operation', 'Bucket and key', 'User', 'Size', 'Duration'];
 const clock = new Intl.DateTimeFormat(navigator.languages, {
   hour: '2-digit',
   minute: '2-digit',

@@ -1,9 +1,16 @@
 // Event targets, pending events and dead letters.
 import { confirm } from '../lib/dialogs.js';
-import { count, date, number } from '../lib/format.js';
+import { count, date, number, visible } from '../lib/format.js';
 import { badge, entries, group, line, nothing, panels } from '../panels/panels.js';
 
 const LETTERS = '/admin/events/dead-letters';
+
+const targetOf = event => event.target.split('/')[0];
+
+function badgeOf(fault, stuck) {
+  if (fault) return badge('Unavailable', 'bad');
+  return stuck ? badge('Stuck events', 'warn') : badge('Ready', 'good');
+}
 
 export async function events({ admin, session, signal }) {
   const { targets } = await admin('GET', '/admin/events', { signal });
@@ -16,13 +23,16 @@ export async function events({ admin, session, signal }) {
 
   const target = ({ name }) =>
     line(name, signal, async () => {
-      const { delivered, refused, fault } = (await admin('GET', '/admin/events', { signal })).targets.find(
-        t => t.name === name,
-      );
+      const status = await admin('GET', '/admin/events', { signal }),
+        { delivered, refused, fault } = status.targets.find(t => t.name === name),
+        stuck = status.stuck?.find(event => targetOf(event) === name);
       return {
-        badge: fault ? badge('Unavailable', 'bad') : badge('Ready', 'good'),
+        badge: badgeOf(fault, stuck),
         text: [
           fault,
+          stuck &&
+            `An event for ${stuck.bucket}/${visible(stuck.key)} has been failing since ${date(stuck.failing_since)}: ${stuck.reason}`,
+          stuck && 'To list the stuck events, run "bleepstore events show".',
           `${count(delivered, 'event')} delivered since startup${refused ? `, ${count(refused, 'rejection')}` : ''}`,
         ].filter(Boolean),
       };
@@ -53,36 +63,30 @@ export async function events({ admin, session, signal }) {
     const again = letter =>
       admin('POST', `${LETTERS}/resend`, { query: letter ? { letter } : { all: true }, body: '' });
     const drop = letter => admin('DELETE', LETTERS, { query: letter ? { letter } : { all: true } });
+    const askDrop = letter =>
+      confirm({
+        title: letter ? 'Drop this dead letter?' : 'Drop all dead letters?',
+        text: `${letter ? 'This event' : 'These events'} will never be delivered.`,
+        action: 'Drop',
+        send: () => drop(letter),
+      });
     return {
+      badge: letters.length > 0 && badge('Undelivered', 'warn'),
       text: letters.length ? `${number(letters.length)}${next ? ' and more' : ''}` : 'None',
       actions: [
         letters.length > 0 && session.has('operate') && ['Resend', async () => (await again()).taken > 0],
         next && ['Show more', showMore],
       ],
-      others: [
-        letters.length > 0 &&
-          session.has('server') && [
-            'Drop all',
-            'trash',
-            () =>
-              confirm({
-                title: 'Drop all dead letters?',
-                text: 'These events will never be delivered.',
-                action: 'Drop',
-                send: () => drop(),
-              }),
-            'danger',
-          ],
-      ],
+      others: [letters.length > 0 && session.has('server') && ['Drop all', 'trash', () => askDrop(), 'danger']],
       more:
         letters.length > 0 &&
         entries(
           letters.map(l => ({
             title: `${l.type} · ${l.bucket}${l.key && `/${l.key}`}`,
-            text: [`${date(l.time)}, for ${l.target.split('/')[0]}: ${l.reason}`],
+            text: [`${date(l.time)}, for ${targetOf(l)}: ${l.reason}`],
             actions: [
               session.has('operate') && ['Resend', 'history', async () => (await again(l.letter)).taken > 0],
-              session.has('server') && ['Drop', 'trash', async () => (await drop(l.letter)).taken > 0],
+              session.has('server') && ['Drop', 'trash', () => askDrop(l.letter)],
             ],
           })),
           changed,

@@ -17,11 +17,12 @@ const looks = {
 };
 
 /** The server gives the verdict. One of an earlier release gives none, which must not look good. */
-function lookOf({ state, verdict, failure, uncovered }) {
+function lookOf({ state, verdict, failure, uncovered, hasProblem }) {
   if (state === 'idle') return undefined;
   const outcome = state === 'running' ? state : verdict?.outcome;
   if (outcome === 'incomplete' && failure) return ['Failed', 'bad'];
   if (outcome === 'intact' && uncovered) return ['This server only', 'warn'];
+  if (outcome === 'intact' && hasProblem) return ['Needs attention', 'bad'];
   return looks[outcome] ?? ['Unknown', 'warn'];
 }
 
@@ -60,7 +61,8 @@ const finding = f =>
   );
 
 /**
- * @param read   async () => the job's status from the admin API, or { state: 'idle' }. `uncovered` names what only other servers can check
+ * @param read   async () => the job's status from the admin API, or { state: 'idle' }. `uncovered` names what only other servers can check.
+ *               `hasProblem` is true if the server reports a problem that the run itself did not find
  * @param finished  called when a run that this page has seen running or has started ends
  * @param start  handles the start button; resolves to a truthy value if the job started
  */
@@ -85,9 +87,12 @@ export function job(
   const begin = button(
       action,
       attempt(async () => {
-        if (!(await start())) return;
-        wasRunning = true;
-        await draw();
+        // The job may have started although its response was lost, and the previous result must not pass for this run's.
+        try {
+          if (await start()) wasRunning = true;
+        } finally {
+          await draw();
+        }
       }),
       { 'aria-label': `${action}: ${title}` },
     ),

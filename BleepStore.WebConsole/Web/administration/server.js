@@ -1,8 +1,8 @@
 // The server's integrity check, backup and configuration tabs.
-import { ask } from '../lib/dialogs.js';
+import { ask, confirm } from '../lib/dialogs.js';
 import { fill, h, icon } from '../lib/dom.js';
 import { check, field, input } from '../lib/forms.js';
-import { date } from '../lib/format.js';
+import { count, date } from '../lib/format.js';
 import { badge, group, line, panels } from '../panels/panels.js';
 import { job } from './job.js';
 
@@ -85,6 +85,12 @@ function describeSchedule({ schedule, problem, last_success: last }, details) {
   };
 }
 
+/** Returns the problem that no schedule's row shows, such as damage in a snapshot that was made by hand. */
+function findUnlistedProblem(/** @type {Options} */ { problem, schedule, targets }) {
+  const isListed = targets ? targets.some(entry => entry.problem === problem) : !!schedule;
+  return isListed ? undefined : problem;
+}
+
 export async function backups({ admin, session, signal }) {
   const { settings } = await admin('GET', '/admin/config', { signal }),
     set = name => settings[name]?.value || undefined;
@@ -129,6 +135,12 @@ export async function backups({ admin, session, signal }) {
         action: 'Start',
         send: async () => {
           if (password.value !== repeated.value) throw new Error('The passwords differ.');
+          const pruning = {
+            title: 'Delete older snapshots?',
+            text: `After this backup, only the newest ${count(+keep.value, 'complete snapshot')} of this store will be kept. This cannot be undone.`,
+            action: 'Back up and delete',
+          };
+          if (keep.value && !(await confirm(pruning))) return false;
           const order = {
             target: target.value.trim(),
             password: password.value || undefined,
@@ -168,7 +180,9 @@ export async function backups({ admin, session, signal }) {
       ),
     );
   };
+  const unlisted = h('p', { class: 'fault', role: 'alert', hidden: true });
   return panels(
+    unlisted,
     group(
       'Backups',
       job({
@@ -183,7 +197,10 @@ export async function backups({ admin, session, signal }) {
         ended: () => 'Not run since startup.',
         read: async () => {
           latest = await admin('GET', '/admin/backup', { signal });
-          return latest.backup;
+          const problem = findUnlistedProblem(latest);
+          if (unlisted.textContent !== (problem ?? '')) unlisted.textContent = problem;
+          unlisted.hidden = !problem;
+          return { ...latest.backup, hasProblem: !!problem };
         },
       }),
       ...(targets?.map(({ target }) =>

@@ -7,10 +7,12 @@ import { adminRequest } from '../lib/session.js';
 import { all, element, text } from '../lib/xml.js';
 import { findDeleted } from '../panels/deleted-principals.js';
 import { edit } from '../panels/editor.js';
-import { choices, linesOf } from '../panels/fields.js';
+import { choices, keptHint, linesOf } from '../panels/fields.js';
 import { badge, entries, line } from '../panels/panels.js';
 import { bucketExamples, explainPolicy, policySummary, summaryLimits } from '../panels/policies.js';
 import { read, replace, ruleSaver, wholeDocument } from './place.js';
+
+const EDIT_XML = 'To change that, use Edit XML.';
 
 const guards = [
   ['BlockPublicAcls', 'Block new public ACLs'],
@@ -39,11 +41,20 @@ async function isPublicInEffect({ session, bucket, signal }) {
   return summaries[bucket]?.public !== false;
 }
 
+function describeAccess(isKnown, isPublic, isOverridden) {
+  if (!isKnown) return ['Unknown', 'warn', 'You do not have permission to see whether this bucket is public.'];
+  if (!isPublic) return ['Private', 'good', 'The bucket policy and ACL do not allow public access.'];
+  const about = 'The bucket policy or ACL allows public access.';
+  return isOverridden ? ['Blocked', 'good', about] : ['Public', 'bad', about];
+}
+
 export const publicAccess = (place, changed) =>
   line('Public access', place.signal, async () => {
     const [block, status] = await Promise.all([
       read(place, 'publicAccessBlock'),
-      read(place, 'policyStatus').catch(() => undefined),
+      read(place, 'policyStatus').catch(e => {
+        if (e.status !== 403) throw e;
+      }),
     ]);
     const set = guards.filter(([name]) => text(block?.xml, name) === 'true').map(([name]) => name),
       isPublic = /true/i.test(text(status?.xml, 'IsPublic')),
@@ -69,12 +80,11 @@ export const publicAccess = (place, changed) =>
         boxes.map(([, box, label]) => check(label, box)),
       );
     };
+    const [label, look, about] = describeAccess(!!status, isPublic, isOverridden);
     return {
-      badge: !isPublic ? badge('Private', 'good') : isOverridden ? badge('Blocked', 'good') : badge('Public', 'bad'),
+      badge: badge(label, look),
       text: [
-        isPublic
-          ? 'The bucket policy or ACL allows public access.'
-          : 'The bucket policy and ACL do not allow public access.',
+        about,
         set.length === guards.length
           ? 'All public access is blocked.'
           : set.length
@@ -292,6 +302,7 @@ export const cors = place =>
             field('Exposed response headers', shown),
           ),
         ),
+        keptHint([old?.age && `MaxAgeSeconds (${old.age})`], EDIT_XML),
       );
     };
     return {
@@ -350,7 +361,8 @@ export const website = place =>
         missing = input({ value: fault ?? '', placeholder: '404.html' }),
         host = input({ value: text(redirect, 'HostName'), required: true, placeholder: 'www.example.com' });
       const pages = h('div', { class: 'stack' }, field('Index document', start), field('Error document', missing)),
-        other = field('Redirect host name', host);
+        protocol = text(redirect, 'Protocol'),
+        other = field('Redirect host name', host, protocol && `The protocol stays ${protocol}. ${EDIT_XML}`);
       const show = kind => {
           pages.hidden = start.disabled = kind !== 'pages';
           other.hidden = host.disabled = kind === 'pages';
@@ -381,7 +393,7 @@ export const website = place =>
                   ? [
                       element('RedirectAllRequestsTo', [
                         element('HostName', host.value.trim()),
-                        element('Protocol', text(redirect, 'Protocol')),
+                        element('Protocol', protocol),
                       ]),
                     ]
                   : [
@@ -399,6 +411,13 @@ export const website = place =>
         other,
       );
     };
+    const turnOff = () =>
+      confirm({
+        title: 'Turn off the website?',
+        text: `Its configuration${routes ? ', including the routing rules,' : ''} cannot be recovered. The files are kept.`,
+        action: 'Turn off',
+        send: () => replace(place, 'website', seen),
+      });
     return {
       badge: xml ? badge('On', 'good') : badge('Off'),
       text: redirect
@@ -416,7 +435,7 @@ export const website = place =>
             '<WebsiteConfiguration>\n  <IndexDocument>\n    <Suffix>index.html</Suffix>\n  </IndexDocument>\n</WebsiteConfiguration>',
             'Website',
           ),
-        xml && place.may('DeleteBucketWebsite') && ['Turn off', 'close', () => replace(place, 'website', seen)],
+        xml && place.may('DeleteBucketWebsite') && ['Turn off', 'close', turnOff],
       ],
     };
   });

@@ -56,6 +56,13 @@ function describe(status) {
     .join(' ');
 }
 
+function badgeOf({ state, report }) {
+  if (state === 'off') return badge('Off');
+  if (report?.failure) return badge('Failing', 'bad');
+  if (report?.pause) return badge('Paused', 'warn');
+  return state === 'on' ? badge('On', 'good') : badge('Expanding');
+}
+
 export const compression = ({ admin, session }, { bucket, signal }) =>
   line('Compression', signal, async () => {
     const path = `/admin/buckets/${bucket}/compression`,
@@ -64,7 +71,7 @@ export const compression = ({ admin, session }, { bucket, signal }) =>
       question = isOn ? QUESTIONS.off : QUESTIONS.on,
       send = () => admin('PUT', path, { body: { enabled: !isOn } });
     return {
-      badge: isOn ? badge('On', 'good') : badge({ off: 'Off', expanding: 'Expanding' }[status.state]),
+      badge: badgeOf(status),
       text: describe(status),
       actions: [[question.action, () => confirm({ ...question, look: 'main', send })]],
     };

@@ -5,7 +5,7 @@ import { field, input, select } from '../lib/forms.js';
 import { count } from '../lib/format.js';
 import { all, element, text } from '../lib/xml.js';
 import { pretty } from '../panels/editor.js';
-import { choices } from '../panels/fields.js';
+import { choices, keptHint } from '../panels/fields.js';
 import { badge, line } from '../panels/panels.js';
 import { read, replace, update } from './place.js';
 
@@ -64,16 +64,16 @@ export const encryption = place =>
       key = text(xml, 'KMSMasterKeyID');
 
     // Preserve the elements that the form does not edit.
-    const kept = ['BucketKeyEnabled', 'BlockedEncryptionTypes']
-        .flatMap(name => all(xml, name))
-        .map(node => pretty(node)),
+    const others = ['BucketKeyEnabled', 'BlockedEncryptionTypes'].flatMap(name => all(xml, name)),
+      kept = others.map(node => pretty(node)),
       unblocks =
         text(xml, 'EncryptionType') === 'SSE-C'
           ? ' This also ends the bucket’s block of customer-provided keys (SSE-C).'
           : '';
     const change = () => {
       const name = input({ value: key, placeholder: 'Default key' }),
-        named = field('KMS key ID', name, 'A key from encryption.kms.keys in the server’s configuration.');
+        named = field('KMS key ID', name, 'A key from encryption.kms.keys in the server’s configuration.'),
+        note = h('div', { hidden: !kind }, keptHint(others.map(node => node.tagName)));
       const how = choices(
         'Encryption',
         [
@@ -84,6 +84,7 @@ export const encryption = place =>
         kind,
         value => {
           named.hidden = value !== 'aws:kms';
+          note.hidden = !value;
         },
       );
       named.hidden = kind !== 'aws:kms';
@@ -109,6 +110,7 @@ export const encryption = place =>
         },
         how.element,
         named,
+        others.length > 0 && note,
       );
     };
     return {

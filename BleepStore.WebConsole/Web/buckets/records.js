@@ -4,7 +4,7 @@ import { h } from '../lib/dom.js';
 import { check, field, input, select } from '../lib/forms.js';
 import { all, element, text } from '../lib/xml.js';
 import { pretty } from '../panels/editor.js';
-import { pairs } from '../panels/fields.js';
+import { keptHint, pairs } from '../panels/fields.js';
 import { badge, entries, line } from '../panels/panels.js';
 import { read, replace, ruleSaver, wholeDocument } from './place.js';
 
@@ -51,6 +51,12 @@ export const tags = place =>
     };
   });
 
+const isMissing = ({ s3, signal }, bucket) =>
+  s3.send('HEAD', { bucket, signal }).then(
+    () => false,
+    e => e.status === 404,
+  );
+
 export const accessLog = place =>
   line('Access log', place.signal, async () => {
     const seen = await read(place, 'logging'),
@@ -60,7 +66,8 @@ export const accessLog = place =>
       may = place.may('PutBucketLogging');
 
     // Preserve the elements that the form does not edit.
-    const kept = ['TargetGrants', 'TargetObjectKeyFormat'].flatMap(name => all(xml, name)).map(node => pretty(node));
+    const others = ['TargetGrants', 'TargetObjectKeyFormat'].flatMap(name => all(xml, name)),
+      kept = others.map(node => pretty(node));
     const set = (bucket, start) =>
       replace(
         place,
@@ -90,12 +97,16 @@ export const accessLog = place =>
         },
         field('Target bucket', bucket, 'Use a separate bucket so that log traffic does not generate more logs.'),
         field('Log file prefix', start),
+        keptHint(others.map(node => node.tagName)),
       );
     };
+    const isLost = target && (await isMissing(place, target));
     return target
       ? {
-          badge: badge('On', 'good'),
-          text: `Requests are logged to ${target}/${prefix}.`,
+          badge: isLost ? badge('Failing', 'bad') : badge('On', 'good'),
+          text: isLost
+            ? `Requests are not logged, because the bucket ${target} does not exist.`
+            : `Requests are logged to ${target}/${prefix}.`,
           actions: [may && ['Change', change]],
           others: may ? [['Turn off', 'close', () => set()]] : [],
         }

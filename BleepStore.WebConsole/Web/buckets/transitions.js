@@ -30,7 +30,7 @@ export const writeTransition = ({ isOld, days, date, keep, to }) =>
       ])
     : element('Transition', [element('Days', days), element('Date', date), element('StorageClass', to)]);
 
-/** Creates a form row for each transition, and an empty one of each kind while a class is unused. A date is kept, but is not editable. */
+/** Creates a form row for each transition, and an empty one of each kind while a class is unused. A date and a count of versions are not editable. */
 export function transitionFields(given, classes) {
   const rows = [false, true].flatMap(isOld => {
     const own = given.filter(t => !!t.isOld === isOld),
@@ -48,7 +48,9 @@ export function transitionFields(given, classes) {
         `Move ${what}`,
         'to',
         to,
-        ...(t.date ? [`starting ${utcDay(t.date)}`] : ['after', days, 'days']),
+        ...(t.date
+          ? [`starting ${utcDay(t.date)}`]
+          : ['after', days, t.keep ? `days, except the newest ${t.keep}` : 'days']),
       );
       return {
         element: row.element,

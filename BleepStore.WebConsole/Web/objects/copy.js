@@ -78,6 +78,7 @@ export async function copyObject(
       );
   } catch (e) {
     if (e.status === 412 || e.code === 'PreconditionFailed') {
+      if (metadata && (await hasMetadata(s3, target, metadata, signal))) return current.etag;
       if (isNew && (await isCopy(s3, source, current, target, signal).catch(unlessUnreadable))) return current.etag;
       throw new Error('The file changed during the copy, or a different file has its name at the destination.', {
         cause: e,
@@ -91,6 +92,12 @@ export async function copyObject(
     throw e;
   }
   return current.etag;
+}
+
+/** A copy over its own key can change the ETag, so its repetition after a lost response fails although the edit was made. */
+async function hasMetadata(s3, { bucket, key }, metadata, signal) {
+  const found = metadataOf(await s3.head(bucket, key, undefined, signal));
+  return pairsText(Object.entries(found)) === pairsText(Object.entries(metadata));
 }
 
 /** True if the target has the source's content, metadata and tags. Entity tags can differ for the same content, so it may read both. */

@@ -30,7 +30,7 @@ export async function listHistory(s3, bucket, key, signal) {
 
 /** Adds the `lock` to each version that the user can read. Listings do not include it. */
 export async function readLocks({ s3, bucket, hasLock }, versions, signal) {
-  if (!hasLock) return;
+  if (hasLock === false) return;
   await inLanes(
     versions.filter(version => !version.isMarker),
     async version => {

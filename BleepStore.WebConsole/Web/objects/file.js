@@ -73,6 +73,7 @@ async function loadContent(place, item, { signal, reload, close, push, history }
     s3.marks(bucket, [item], signal).catch(() => [{}]),
   ]);
   const full = { ...item, size: +headers['content-length'], modified: headers['last-modified'] };
+  const showsLock = Object.keys(headers).some(name => name.startsWith('x-amz-object-lock-'));
   const hasVersions = place.versioning || headers['x-amz-version-id'];
   return [
     item.version && versionNotice(full, push),
@@ -83,7 +84,7 @@ async function loadContent(place, item, { signal, reload, close, push, history }
     properties(full, headers, bucket, marks.public && s3.publicUrl(bucket, item)),
     metadata(place, full, headers, reload),
     may('GetObjectTagging') && tags(place, item, headers, signal, reload),
-    place.hasLock && protection(place, item, headers, reload),
+    (place.hasLock || showsLock) && protection(place, item, headers, reload),
     !!hasVersions && history(),
   ];
 }

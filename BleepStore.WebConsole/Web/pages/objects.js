@@ -1,4 +1,5 @@
 // The file browser for a bucket or folder. Its parts are in objects/browser, and share the view that loadView returns.
+import { read } from '../buckets/place.js';
 import { createGrid } from '../objects/browser/listing.js';
 import { createPanel, folderOf } from '../objects/browser/panel.js';
 import { createToolbar } from '../objects/browser/toolbar.js';
@@ -62,6 +63,12 @@ export const page = {
   },
 };
 
+/** Resolves to whether the bucket has Object Lock, or to undefined if the user may not know. */
+const findHasLock = (s3, bucket, signal) =>
+  read({ s3, bucket, signal }, 'object-lock').then(Boolean, e => {
+    if (e.status !== 403) throw e;
+  });
+
 /** Returns the folder that is shown, what the user may do in it, and the state of the search and the deleted files view. */
 async function loadView({ s3, session, params, signal, refresh }, { reload, open }) {
   const { bucket } = params;
@@ -71,10 +78,7 @@ async function loadView({ s3, session, params, signal, refresh }, { reload, open
     s3.versioning(bucket, signal).catch(e => {
       if (e.status !== 403) throw e;
     }),
-    s3.send('GET', { bucket, query: { 'object-lock': '' }, signal }).then(
-      () => true,
-      () => false,
-    ),
+    findHasLock(s3, bucket, signal),
   ]);
   const isVersioned = versioning === undefined ? undefined : versioning === 'Enabled';
   const asOf = earlier?.bucket === bucket ? earlier.time : undefined;

@@ -91,6 +91,12 @@ export function pairs(given, [name, value]) {
   };
 }
 
+/** Names the parts of a stored setting that a form does not show. Returns false if there are none. */
+export function keptHint(parts, advice = '') {
+  const names = parts.filter(Boolean);
+  return names.length > 0 && h('p', { class: 'hint' }, `Saving keeps ${names.join(' and ')} unchanged. ${advice}`);
+}
+
 /** Splits text into trimmed, nonempty lines. */
 export const linesOf = text =>
   text

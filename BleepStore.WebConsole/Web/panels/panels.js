@@ -2,6 +2,7 @@
 import { button, content, fill, h, icon, menu, style, tool } from '../lib/dom.js';
 import { onConflict } from '../lib/edits.js';
 import { explain, isAbort } from '../lib/errors.js';
+import { isTransient } from '../lib/http.js';
 import { attempt } from '../lib/notices.js';
 import { tabStrip } from '../lib/page.js';
 
@@ -62,7 +63,7 @@ export function line(title, signal, load) {
       shown = await load(changed);
     } catch (e) {
       if (isAbort(e)) return;
-      shown = { text: explain(e) };
+      shown = { text: explain(e), actions: [isTransient(e) && ['Try again', draw]] };
     }
     if (signal?.aborted) return;
     const focused = element.contains(document.activeElement)
