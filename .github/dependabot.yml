@@ -13,6 +13,7 @@ updates:
       - /tools/BleepStore.Emulators/node
       - /BleepStore.Tests/EndToEnd/Clients/js
       - /BleepStore.Tests/S3/Policies/Aws/node
+      - /BleepStore.Tests/WebConsole/firefox
       - /BleepStore.Tests/WebConsole/lint
       - /BleepStore.Tests/WebConsole/oidc-provider
       - /docs/site

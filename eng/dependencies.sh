@@ -64,7 +64,7 @@ needs clients && requirements+=(
     "command -v etcdctl|etcd-client"
     "command -v promtool|prometheus"
 )
-# Only the release checks run containers, the Windows build, Ceph and real file systems with injected faults.
+# Only the release checks run containers, the Windows build, Firefox, Ceph and real file systems with injected faults.
 needs release && requirements+=(
     "command -v podman|podman"
     "command -v runc || test -x /usr/sbin/runc|runc"
@@ -75,6 +75,7 @@ needs release && requirements+=(
     "command -v ip|iproute2"
     "command -v pgrep|procps"
     "command -v zip|zip"
+    "test -x /usr/bin/firefox-esr|firefox-esr"
     "test -x /usr/lib/cni/bridge|containernetworking-plugins"
     "test -x /usr/sbin/iptables|iptables"
     "test -x /usr/lib/wine/wine64|wine64"
@@ -196,6 +197,7 @@ install_dependencies() {
         install_npm_packages BleepStore.Tests/WebConsole/oidc-provider "the OpenID Connect provider"
         install_npm_packages BleepStore.Tests/S3/Policies/Aws/node "the policy simulator and its data"
     fi
+    needs release && install_npm_packages BleepStore.Tests/WebConsole/firefox "the driver for Firefox"
     needs release && install_npm_packages docs/site "the scripts of the manual's site"
     return 0
 }
