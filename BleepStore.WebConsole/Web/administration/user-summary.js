@@ -27,6 +27,7 @@ async function summarize(iam, { name, member }) {
       all => all.map(map),
       e => {
         if (e.status !== 403 && e.status !== 404) throw e;
+        return undefined;
       },
     );
   const [joined, attached, inline, keys] = await Promise.all([
