@@ -8,6 +8,7 @@ using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations.Configurations;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Rules.Replication;
 
@@ -45,6 +46,7 @@ internal sealed class ReplicationPlanner(DeclarationScope scope, DeclarationPlan
 
         foreach (var source in sources)
         {
+            await CheckIneffectiveAsync(source, buckets, cancellationToken);
             await PlanRulesAsync(source, buckets, cancellationToken);
         }
     }
@@ -182,6 +184,32 @@ internal sealed class ReplicationPlanner(DeclarationScope scope, DeclarationPlan
             ),
         };
         plan.Add(Phase.RemovedTargets, change, async token => await Targets.RemoveAsync(declared.Name, token));
+    }
+
+    // As in a request, what the bucket already has passes, so that an export still applies to its own store.
+    private async Task CheckIneffectiveAsync(
+        PlannedBucket source,
+        Dictionary<string, PlannedBucket> buckets,
+        CancellationToken cancellationToken
+    )
+    {
+        var rules = source.Declared.Replication!;
+        var stored = ReplicationPlan.Of(source.Record);
+        List<string?> problems = [IneffectiveReplication.FindMarkerProblem(rules, stored)];
+        foreach (var (arn, account) in IneffectiveReplication.ListNewAccounts(rules, stored))
+        {
+            if (ReplicaArn.Parse(arn) is { Target: null } local)
+            {
+                var destination = buckets.GetValueOrDefault(local.Bucket)?.Record
+                    ?? await scope.Metadata.FindBucketAsync(local.Bucket, cancellationToken);
+                problems.Add(IneffectiveReplication.FindOwnerProblem(account, destination));
+            }
+        }
+
+        foreach (var problem in problems.OfType<string>())
+        {
+            plan.Errors.Add($"{scope.Describe(source.Declared.Entry + ".replication")}: {problem}");
+        }
     }
 
     private async Task PlanRulesAsync(

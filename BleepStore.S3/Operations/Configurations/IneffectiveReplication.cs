@@ -23,13 +23,12 @@ internal sealed class IneffectiveReplication(IMetadataStore metadata, Ineffectiv
     )
     {
         var stored = ReplicationPlan.Of(bucket);
-        if (ListTaggedMarkerRules(plan).Except(ListTaggedMarkerRules(stored)).FirstOrDefault() is { } id)
+        if (FindMarkerProblem(plan, stored) is { } markers)
         {
-            return $"Rule {LogText.Escape(id)} filters by tags, which no delete marker has. Disable its DeleteMarkerReplication. "
-                + "With mc, leave delete-marker out of --replicate.";
+            return markers + " With mc, leave delete-marker out of --replicate.";
         }
 
-        foreach (var (arn, account) in ListAccounts(plan).Except(ListAccounts(stored)))
+        foreach (var (arn, account) in ListNewAccounts(plan, stored))
         {
             if (ReplicaArn.Parse(arn) is not { Target: null } local)
             {
@@ -41,14 +40,32 @@ internal sealed class IneffectiveReplication(IMetadataStore metadata, Ineffectiv
             }
 
             var destination = await metadata.FindBucketAsync(local.Bucket, cancellationToken);
-            if (destination is not null && !AccountNumber.Identifies(account, destination.OwnerId))
+            if (FindOwnerProblem(account, destination) is { } problem)
             {
-                return $"The Account {LogText.Escape(account)} does not own the destination bucket {local.Bucket}. Correct or remove it.";
+                return problem;
             }
         }
 
         return null;
     }
+
+    /// <summary>Describes a new rule that replicates delete markers under a tag filter, or returns null.</summary>
+    public static string? FindMarkerProblem(ReplicationPlan plan, ReplicationPlan? stored) =>
+        ListTaggedMarkerRules(plan).Except(ListTaggedMarkerRules(stored)).FirstOrDefault() is { } id
+            ? $"Rule {LogText.Escape(id)} filters by tags, which no delete marker has. Disable its DeleteMarkerReplication."
+            : null;
+
+    /// <summary>Lists the <c>Account</c> elements that the stored rules lack, with their destinations.</summary>
+    public static IEnumerable<(string Arn, string Account)> ListNewAccounts(
+        ReplicationPlan plan,
+        ReplicationPlan? stored
+    ) => ListAccounts(plan).Except(ListAccounts(stored));
+
+    /// <summary>Describes an <c>Account</c> that does not own an existing local destination, or returns null.</summary>
+    public static string? FindOwnerProblem(string account, BucketRecord? destination) =>
+        destination is not null && !AccountNumber.Identifies(account, destination.OwnerId)
+            ? $"The Account {LogText.Escape(account)} does not own the destination bucket {destination.Name}. Correct or remove it."
+            : null;
 
     private static IEnumerable<string> ListTaggedMarkerRules(ReplicationPlan? plan) =>
         (plan?.Destinations ?? [])

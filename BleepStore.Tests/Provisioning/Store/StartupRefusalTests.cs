@@ -116,6 +116,24 @@ public sealed class StartupRefusalTests : IDisposable
         error.Message.ShouldContain("never sends " + unsent);
     }
 
+    [Theory]
+    [InlineData("{}", ", Account: '111122223333'", "does not own the destination bucket copy")]
+    [InlineData("{Tag: {Key: a, Value: b}}, DeleteReplication: {Status: Disabled}", "", "no delete marker has")]
+    public async Task A_declared_replication_element_without_effect_is_an_error(
+        string filter,
+        string account,
+        string expected
+    )
+    {
+        var yaml =
+            "server: {buckets: [{name: copy, versioning: true}, {name: files, versioning: true, replication: [{Status: Enabled, "
+            + $"Filter: {filter}, DeleteMarkerReplication: {{Status: Enabled}}, Destination: {{Bucket: 'arn:aws:s3:::copy'{account} }} }}]}}]}}";
+
+        var error = await Should.ThrowAsync<ConfigurationException>(() => RunAsync(yaml));
+
+        error.Message.ShouldContain(expected);
+    }
+
     [Fact]
     public void No_store_is_created_on_an_unmounted_drive_unless_a_file_allows_it()
     {
