@@ -129,6 +129,18 @@ internal sealed class ReplicaAuthorizer(
             && await rules.IsAllowedAsync(WithValues(bypass, ClientActions.OnlyRetentionOf(sent)), cancellationToken);
     }
 
+    /// <summary>Throws if a policy denies replacing a governance retention with the sent one. A missing Allow only keeps the stored one.</summary>
+    public ValueTask RejectDeniedBypassAsync(
+        S3Request request,
+        ObjectRecord stored,
+        ObjectRecord sent,
+        CancellationToken cancellationToken
+    )
+    {
+        var bypass = OnVersion(request, GovernanceBypass.Action, stored, needsAllow: false);
+        return RequireAsync(WithValues(bypass, ClientActions.OnlyRetentionOf(sent)), cancellationToken);
+    }
+
     /// <summary>
     /// Returns whether a listing may show a version's metadata, tags, ACL and lock. <c>s3:ReplicateObject</c> on its key covers a replica, and
     /// any other version also needs <c>s3:GetObjectVersion</c>. A policy that denies reading one of the attributes hides them all.

@@ -160,6 +160,11 @@ internal sealed class ReplicaReceiver(
         var bypasses = await authorizer.MayBypassAsync(request, stored, version, cancellationToken);
         var applied = keepsAcl ? listed & ~VersionAttributes.Acl : listed;
         var (changed, lockNote) = ReplicaUpdate.Apply(stored, version, applied, now, bypasses);
+        if (lockNote is not null && stored.Lock.Mode == RetentionMode.Governance)
+        {
+            await authorizer.RejectDeniedBypassAsync(request, stored, version, cancellationToken);
+        }
+
         if (AttributeChanges.Between(stored, changed) != VersionAttributes.None)
         {
             await authorizer.RequireChangeableAsync(request, stored, changed, cancellationToken);

@@ -172,7 +172,7 @@ public sealed class ReplicaAccessTests(SitesFixture sites) : IClassFixture<Sites
     }
 
     [Fact]
-    public async Task A_denied_bypass_of_one_version_keeps_its_retention()
+    public async Task A_denied_bypass_of_one_version_stops_the_shortening_of_its_retention()
     {
         var bucket = await sites.CreateBucketAsync(Server.Client, isLocked: true);
         var guarded = await PutAsync(bucket);
@@ -180,6 +180,11 @@ public sealed class ReplicaAccessTests(SitesFixture sites) : IClassFixture<Sites
         var user = await CreateUserDeniedOnAsync("s3:BypassGovernanceRetention", guarded);
 
         (await ShortenAsync(other)).Note.ShouldBeNull();
+        var denial = await Should.ThrowAsync<S3Exception>(() => ShortenAsync(guarded));
+        denial.Error.Message.ShouldContain("A policy denies s3:BypassGovernanceRetention.");
+
+        // Without an Allow or a Deny, the replica keeps its retention, and the change does not fail.
+        user = await CreateUserAsync(QueryClient.Allow("s3:ReplicateObject", "s3:PutObjectRetention"));
         (await ShortenAsync(guarded)).Note.ShouldNotBeNull().ShouldContain("keeps a longer retention");
 
         async Task<ReplicaReply> ShortenAsync(ReplicaVersion version)
