@@ -1,9 +1,11 @@
 using BleepStore.Tests.Transfer.Import;
+using BleepStore.Transfer.Backups.Buckets;
+using BleepStore.Transfer.Backups.Targets;
 using static BleepStore.Tests.Transfer.Copies.CopyFixture;
 
 namespace BleepStore.Tests.Transfer.Copies;
 
-/// <summary>MinIO mode serves SSE-KMS objects to anonymous clients, so an import must not copy those that only their key kept private.</summary>
+/// <summary>MinIO mode serves SSE-KMS objects to anonymous clients, so an import or a restore must not copy those that only their key kept private.</summary>
 public sealed class PublishedKmsObjectTests(CopyFixture fixture) : IClassFixture<CopyFixture>
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -29,6 +31,25 @@ public sealed class PublishedKmsObjectTests(CopyFixture fixture) : IClassFixture
         response.IsSuccessStatusCode.ShouldBeFalse();
         (await http.GetStringAsync($"{bucket}/public/plain", Token)).ShouldBe("text");
         await ImportAsync(0, source, target, bucket, "--accept-differences", bucket);
+        (await ImportFixture.ReadAsync(target.Client, bucket, "public/kms")).ShouldBe("secret");
+    }
+
+    [Fact]
+    public async Task A_restore_into_another_store_in_MinIO_mode_withholds_an_SSE_KMS_object_that_it_would_publish()
+    {
+        var bucket = fixture.NewName();
+        var source = fixture.Source;
+        var target = fixture[MinioMode];
+        await SendAsync(source, "PUT", $"/{bucket}");
+        await SendAsync(source, "PUT", $"/{bucket}/public/kms", "secret", ("x-amz-server-side-encryption", "aws:kms"));
+        await ImportFixture.PublishAsync(source.Client, bucket);
+        var settings = new BucketRestoreSettings(bucket);
+
+        var error = await Should.ThrowAsync<BackupTargetException>(() => RestoreAsync(source, target, settings));
+
+        error.Message.ShouldContain("skips 1 version");
+        await RestoreAsync(source, fixture[Default], settings);
+        await RestoreAsync(source, target, settings with { AcceptsDifferences = true });
         (await ImportFixture.ReadAsync(target.Client, bucket, "public/kms")).ShouldBe("secret");
     }
 }

@@ -4,6 +4,7 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Operations.Import;
+using BleepStore.S3.Pipeline;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Configurations;
 using BleepStore.S3.Rules.Copies;
@@ -20,6 +21,7 @@ internal sealed class RestoreDestination(
     AclAdapter acls,
     CopiedPolicies policies,
     CopiedDenials denials,
+    S3RequestParser parser,
     EventIntents events,
     TimeProvider time
 )
@@ -118,6 +120,7 @@ internal sealed class RestoreDestination(
         var review = new RestoreReview(acls, snapshot, bucket, isSameStore, principals, time.GetUtcNow())
         {
             AllowsExposure = isOriginal || settings.AcceptsDifferences,
+            MayPublishKmsObjects = parser.Dialect.IsMinio && !isSameStore,
         };
         return (existing is null && settings.IsDryRun ? null : bucket, review);
     }

@@ -9,9 +9,13 @@ namespace BleepStore.Transfer.Backups.Buckets;
 /// <summary>Adapts the ACLs of a bucket restore, and runs its <see cref="AccessReview"/>. Thread-safe.</summary>
 internal sealed class RestoreReview
 {
+    private const string KmsExposure =
+        "MinIO mode would serve SSE-KMS versions to anonymous clients, which the original server may have refused.";
+
     private readonly AclAdapter _acls;
     private readonly AccessScope _destination;
     private readonly AccessReview _review;
+    private readonly PublicAccess _access;
     private readonly bool _isReplacement;
 
     /// <summary>Starts a review.</summary>
@@ -38,17 +42,33 @@ internal sealed class RestoreReview
         var before = new AccessScope(source, isSameStore && _destination.IgnoresPublicAcls);
         var findings = principals.Where(finding => !isSameStore || finding.Kind != AccessFindingKind.AllowByName);
         _review = new AccessReview(before, _destination, findings, now);
+        _access = new PublicAccess(_destination, bucket.OwnerId, now);
     }
 
     /// <summary>True for the original bucket, whose current settings are the operator's choice, and if the operator accepts an exposure.</summary>
     public required bool AllowsExposure { get; init; }
 
+    /// <summary>True if this server runs in MinIO mode, and the snapshot is that of another store, whose mode is unknown.</summary>
+    public required bool MayPublishKmsObjects { get; init; }
+
     /// <summary>Returns false, and counts the version, if its copy would give the public more access than the snapshot did.</summary>
     public bool Admit(ObjectRecord version, AdaptedAcl copy, bool isCurrent)
     {
-        var exposures = AllowsExposure
-            ? []
-            : _review.ListExposures(version, copy.Acl, isCurrent, becomesCurrent: isCurrent);
+        if (AllowsExposure)
+        {
+            return true;
+        }
+
+        var exposures = _review.ListExposures(version, copy.Acl, isCurrent, becomesCurrent: isCurrent);
+        if (MayPublishKmsObjects && version.Encryption?.Mode == EncryptionMode.SseKms)
+        {
+            var access = _access.Find(version with { Acl = copy.Acl }, isCurrent);
+            if (access.HasFlag(PublicThrough.Policy) || access.HasFlag(PublicThrough.Acl))
+            {
+                exposures.Add(KmsExposure);
+            }
+        }
+
         exposures.ForEach(exposure => _review.AddExposure(exposure, version.Key));
         return exposures.Count == 0;
     }
