@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using BleepStore.Common;
+using BleepStore.Configuration.Sections;
 using BleepStore.Storage.CloudCredentials;
 
 namespace BleepStore.Configuration.Sources;
@@ -48,6 +49,7 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
     public IReadOnlyDictionary<string, SourcedValue> Translate(IReadOnlyDictionary<string, SourcedValue> flags)
     {
         MinioProtections.RejectUnsupported(_variables);
+        RejectUnusedKeyService();
         AddKeys();
         AddAutoEncryption();
         AddAddress(_variables.Find("MINIO_ADDRESS"), "server:host", "server:port");
@@ -188,6 +190,28 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
         }
 
         Add("encryption:default", flag with { Value = "sse-s3" });
+    }
+
+    // A key service keeps the key off the drives. The generated root key would be stored next to the data that it encrypts.
+    private void RejectUnusedKeyService()
+    {
+        string[] services = ["MINIO_KMS_KES_ENDPOINT", "MINIO_KMS_SERVER"];
+        string[] keySources =
+        [
+            "encryption:root_key_service",
+            "encryption:root_key_file",
+            "cluster:secret",
+            "cluster:secret_file",
+        ];
+        var hasOwnKey =
+            keySources.Any(isSet) || environment.FindVariable(EncryptionOptions.RootKeyVariable) is not null;
+        if (!hasOwnKey && Array.Find(services, name => _variables.Peek(name) is not null) is { } service)
+        {
+            throw new ConfigurationException(
+                $"the variable {service} has no effect, so the root key would be stored with the data that it encrypts. "
+                    + "Set encryption.root_key_service or encryption.root_key_file (docs/use/encryption.md), or remove the variable."
+            );
+        }
     }
 
     private bool HasOwnKeys() =>
@@ -335,7 +359,7 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
             ["IDENTITY", "LDAP", ..] =>
                 "docs/reference/ldap.md lists the supported variables, and auth.ldap.servers replaces them all",
             ["IDENTITY", ..] => "see docs/use/openid-connect.md for OpenID Connect",
-            ["KMS", ..] => "configure keys in encryption.kms (docs/use/encryption.md)",
+            ["KMS", ..] => "SSE-S3 uses the root key, and SSE-KMS the keys in encryption.kms (docs/use/encryption.md)",
             ["PROMETHEUS", ..] => "metrics are served at /metrics (docs/operate/monitoring.md)",
             ["DEFAULT", "BUCKETS"] => "list the buckets in BLEEPSTORE__SERVER__BUCKETS",
             _ => "docs/reference/minio.md lists the supported variables",

@@ -192,6 +192,10 @@ public sealed class SettingScopeTests
     [InlineData("MINIO_AUDIT_WEBHOOK_ENABLE_A=off MINIO_AUDIT_WEBHOOK_ENDPOINT_A=http://127.0.0.1:1", false)]
     [InlineData("MINIO_AUDIT_KAFKA_BROKERS=127.0.0.1:1", true)]
     [InlineData("MINIO_KMS_AUTO_ENCRYPTION=maybe", true)]
+    [InlineData("MINIO_KMS_KES_ENDPOINT=https://127.0.0.1:1", true)]
+    [InlineData("MINIO_KMS_SERVER=https://127.0.0.1:1", true)]
+    [InlineData("MINIO_KMS_KES_ENDPOINT=https://127.0.0.1:1 BLEEPSTORE__ENCRYPTION__ROOT_KEY_FILE=own.key", false)]
+    [InlineData("MINIO_KMS_SECRET_KEY=main:a2V5 MINIO_KMS_AUTO_ENCRYPTION=on", false)]
     [InlineData(
         "MINIO_API_REQUESTS_MAX=100 MINIO_SCANNER_SPEED=slow MINIO_PROMETHEUS_AUTH_TYPE=public MINIO_PORT=tcp://a:1",
         false
