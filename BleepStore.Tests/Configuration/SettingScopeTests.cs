@@ -301,6 +301,26 @@ public sealed class SettingScopeTests
             .Metadata.Cosmos.ConnectionString!.ShouldEndWith("a2V5");
     }
 
+    // The other examples need the reader's files, variables or earlier settings, so only the schema checks them.
+    [Fact]
+    public void The_complete_examples_of_the_manual_are_not_refused()
+    {
+        string[] sections = ["backup", "data", "encryption", "limits", "metadata", "queue", "server", "storage"];
+        string[] dependencies = ["${", "_file:", "cert:"];
+        var examples = ManualSettings
+            .ListExamples()
+            .Where(example => Path.GetExtension(example.Path) == ".md")
+            .Where(example => Path.GetFileName(example.Path) is not ("helm.md" or "kubernetes.md" or "recipes.md"))
+            .Where(example => sections.Contains(example.Yaml.TrimStart().Split(':')[0], StringComparer.Ordinal))
+            .Where(example => !dependencies.Any(text => example.Yaml.Contains(text, StringComparison.Ordinal)))
+            .ToList();
+
+        examples.Count.ShouldBeGreaterThan(10);
+        examples
+            .SelectMany(example => ListErrors(example.Yaml, ""), (example, error) => $"{example.Path}: {error}")
+            .ShouldBeEmpty();
+    }
+
     private static string[] ListErrors(string yaml, string variables)
     {
         try
