@@ -96,6 +96,10 @@ internal sealed class BackupCommands(CommandBuilder cli)
         var host = new HostKeys(arguments, cli.Environment);
         return new SavedKeyCheck(_rootKey.Read(parsed), host.Locate, manifest =>
             host.For(manifest).Encryption.ToSettings()
-        );
+        )
+        {
+            ReadKey = host.Read,
+            RootSecret = host.RootSecret,
+        };
     }
 }

@@ -12,6 +12,8 @@ internal sealed class HostKeys(BackupArguments arguments, IReadOnlyDictionary<st
 {
     private readonly BleepStoreOptions _options = Load(arguments, environment);
 
+    public string RootSecret => _options.Auth.SecretKey;
+
     /// <summary>Returns the configuration, with the SSE-KMS keys that an encrypted target holds.</summary>
     public BleepStoreOptions For(SnapshotManifest manifest) => ConfigurationBackup.AddKmsKeys(_options, manifest);
 

@@ -106,8 +106,8 @@ internal static class RestoreCommand
             }
         }
 
-        var isKeyMissing = notice is not null && await ReportMissingKeysAsync(survey, options, errors, signals.Stop);
-        return isKeyMissing && exitCode == ExitCodes.Success ? ExitCodes.Failure : exitCode;
+        var lacksKey = notice is not null && await ReportMissingKeysAsync(survey, key, options, errors, signals.Stop);
+        return lacksKey && exitCode == ExitCodes.Success ? ExitCodes.Failure : exitCode;
 
         void Warn(string message) => errors.WriteLine($"bleepstore: warning: {LogText.EscapeControls(message)}");
 
@@ -251,11 +251,17 @@ internal static class RestoreCommand
 
     private static async Task<bool> ReportMissingKeysAsync(
         SnapshotSurvey survey,
+        RestoreRootKey? rootKey,
         BleepStoreOptions options,
         TextWriter errors,
         CancellationToken cancellationToken
     )
     {
+        if (!survey.MayLackIdentities)
+        {
+            survey.Needs.ResolveAlias(rootKey?.Key);
+        }
+
         var keys = new KmsKeyRing(ConfigurationBackup.WithKmsKeys(options, survey.Manifest).Encryption.KmsKeys);
         var missing = await survey.Needs.ListMissingAsync(keys, survey.Keys, cancellationToken);
         foreach (var problem in missing)

@@ -6,6 +6,7 @@ using BleepStore.Cli.Printing;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Provisioning.RootKeys;
+using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Backups.Targets;
@@ -115,6 +116,7 @@ internal sealed class KeyUsageCommand(CommandBuilder cli)
             throw new BackupTargetException("It has no snapshots.");
         }
 
+        var configured = new KmsKeyRing(options.Encryption.KmsKeys);
         var found = new List<(string Key, string Snapshot)>();
         var chunks = new Dictionary<MetadataChunk, string[]>();
         await foreach (var (manifest, _, rootId) in BackupKeys.ListAsync(repository, cancellationToken))
@@ -125,7 +127,8 @@ internal sealed class KeyUsageCommand(CommandBuilder cli)
                 var rows = await repository.FindChunkAsync(chunk, cancellationToken)
                     ?? throw new BackupCorruptException(chunk.File);
                 rows.ForEach(needs.Observe);
-                chunks[chunk] = [.. needs.KmsKeys.Keys.Select(id => $"KMS key {id}")];
+                var ids = needs.KmsKeyIds.Where(id => id != needs.Alias || configured.Find(id) is not null);
+                chunks[chunk] = [.. ids.Select(id => $"KMS key {id}")];
             }
 
             string[] root = rootId is null ? [] : [$"root key {rootId}"];

@@ -16,6 +16,12 @@ internal sealed class SavedKeyCheck(
     Func<SnapshotManifest, EncryptionSettings> settingsFor
 )
 {
+    /// <summary>Reads a root key from a place at which this host has it.</summary>
+    public Func<string, RootKey?>? ReadKey { get; init; }
+
+    /// <summary>This host's root secret, which may open a sealed root key.</summary>
+    public string? RootSecret { get; init; }
+
     /// <summary>Adds a note for each root key. Skips damaged snapshots, which the verification reports.</summary>
     /// <exception cref="BackupTargetException">A needed key is missing, or the saved key is not that of the latest snapshot.</exception>
     public async Task RunAsync(
@@ -64,6 +70,12 @@ internal sealed class SavedKeyCheck(
         {
             var settings = settingsFor(newest.Manifest);
             problems.AddRange(await ListServiceFailuresAsync(newestFirst, settings.RootKeyService, cancellationToken));
+            if (verification.Needs.Alias is not null && progress.GetTotals().Damaged == 0)
+            {
+                var rootKey = await FindRootKeyAsync(newest, carried, settings.RootKeyService, cancellationToken);
+                verification.Needs.ResolveAlias(rootKey);
+            }
+
             problems.AddRange(await verification.Needs.ListMissingAsync(settings.KmsKeys, newest, cancellationToken));
         }
 
@@ -104,6 +116,32 @@ internal sealed class SavedKeyCheck(
         }
 
         return failures;
+    }
+
+    /// <summary>Returns a snapshot's root key, or null if this host cannot get it. Other steps report that.</summary>
+    private async Task<RootKey?> FindRootKeyAsync(
+        BackupKeys keys,
+        CarriedKeys carried,
+        KeyProtector? service,
+        CancellationToken cancellationToken
+    )
+    {
+        if (keys.LocalRootKeyId is { } id)
+        {
+            var local = locate(id) is { } place ? ReadKey?.Invoke(place) : null;
+            return saved ?? local ?? await carried.FindAsync(id, RootSecret, cancellationToken);
+        }
+
+        try
+        {
+            return keys.Protected.Root is null
+                ? null
+                : await keys.Protected.OpenRootKeyAsync(service, keys.Manifest.StoreId, cancellationToken);
+        }
+        catch (KeyServiceException)
+        {
+            return null;
+        }
     }
 
     private string? Describe(BackupKeys[] group, bool isSealed)

@@ -180,7 +180,7 @@ internal sealed class StoreRestore(
             );
         }
 
-        foreach (var id in needs.KmsKeys.Keys)
+        foreach (var id in needs.KmsKeyIds)
         {
             await new KmsKeyLedger(metadata, time).UpdateAsync(
                 id,

@@ -56,6 +56,7 @@ internal sealed class RestoreRehearsal(
             Directory.Delete(folder, recursive: true);
         }
 
+        survey.Needs.ResolveAlias(rootKey);
         var missing = await survey.Needs.ListMissingAsync(_encryption.KmsKeys, survey.Keys, cancellationToken);
         if (missing.Count > 0 || run.LackedKey)
         {

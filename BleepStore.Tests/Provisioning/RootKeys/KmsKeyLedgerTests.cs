@@ -96,6 +96,49 @@ public sealed class KmsKeyLedgerTests : RestoreScenario
         (await KeySteps.TryGetAsync(host.Server.Client, Name)).ShouldBe(KeySteps.Ok);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_verification_and_a_restore_lack_a_key_that_had_the_built_in_alias(bool hasStoreKey)
+    {
+        const string named = "KMS key alias/aws/s3";
+        Configure(Original, seed: 1);
+        Original.Settings["encryption.kms.keys.0.id"] = "alias/aws/s3";
+        await Original.StartAsync();
+        await PutWithDefaultKeyAsync("configured");
+        if (hasStoreKey)
+        {
+            await PutEncryptedAsync("secret");
+        }
+
+        await BackUpAsync(Original, "--with-root-key");
+        await Original.RunSuccessfullyAsync("backup", "verify", Target);
+        (await Original.RunSuccessfullyAsync("key", "usage", "--backup", Target, "--json")).ShouldContain(named);
+        var host = AddHost("new");
+        Configure(host, seed: null);
+
+        (await ExpectAsync(host, ExitCodes.Failure, "backup", "verify", Target)).ShouldContain(named);
+        (await ExpectAsync(host, ExitCodes.Failure, "restore", Target)).ShouldContain(named);
+
+        await StartAsync(host, seed: null);
+        (await ExpectAsync(host, ExitCodes.Failure, "status")).ShouldContain($"{named} is missing");
+    }
+
+    [Fact]
+    public async Task Objects_of_the_built_in_key_need_no_configured_key_after_a_restore()
+    {
+        await StartAsync(Original, seed: null);
+        await PutWithDefaultKeyAsync("built-in");
+        await BackUpAsync(Original, "--with-root-key");
+        var host = AddHost("new");
+
+        await host.RunSuccessfullyAsync("backup", "verify", Target);
+        await host.RunSuccessfullyAsync("restore", Target);
+
+        await StartAsync(host, seed: null);
+        (await host.RunAsync("status")).Output.ShouldNotContain("KMS key");
+    }
+
     [Fact]
     public async Task An_encrypted_target_is_verified_and_tested_with_its_own_keys_on_a_host_that_has_others()
     {
