@@ -51,10 +51,18 @@ internal sealed class KmsKeyCheck(IMetadataStore metadata, KmsKeyRing keys, Root
     private static string[] ProblemsOf(List<Difference> differences) =>
         [.. differences.Select(difference => difference.Use?.FindProblem()).OfType<string>()];
 
+    // A key can leave its key service, encrypt with other material, and return. What the service wrapped earlier then proves nothing.
+    private static bool HasUnwrappedMaterial(KmsKey key, Dictionary<string, string> recorded, ProtectedKeys stored) =>
+        recorded.TryGetValue(KmsKeyRing.ResourceOf(key.Id), out var fingerprint)
+        && fingerprint != KmsKeyLedger.Unknown
+        && fingerprint != RootKey.FingerprintOf([])
+        && !stored.ListMaterial(key).Exists(material => material.Id == fingerprint);
+
     private async Task<List<Difference>> CompareAsync(CancellationToken cancellationToken)
     {
         var recorded = await _ledger.ReadAsync(cancellationToken);
         var stored = await ProtectedKeys.ReadAsync(metadata, cancellationToken);
+        var unwrapped = keys.Keys.Where(key => HasUnwrappedMaterial(key, recorded, stored)).ToArray();
         var configured = keys.Keys.ToDictionary(
             key => KmsKeyRing.ResourceOf(key.Id),
             FingerprintOf,
@@ -64,7 +72,8 @@ internal sealed class KmsKeyCheck(IMetadataStore metadata, KmsKeyRing keys, Root
         Dictionary<string, KmsKeyUse> uses = [];
         if (doubtful.Count > 0)
         {
-            uses = await new KmsKeyUsage(metadata, keys, rootKey).CountAsync(
+            var usage = new KmsKeyUsage(metadata, keys, rootKey) { Unwrapped = unwrapped };
+            uses = await usage.CountAsync(
                 found => doubtful.TrueForAll(id => IsDecided(found.GetValueOrDefault(id))),
                 cancellationToken
             );
@@ -91,7 +100,9 @@ internal sealed class KmsKeyCheck(IMetadataStore metadata, KmsKeyRing keys, Root
 
         // The store keeps every material that a key service has wrapped.
         string FingerprintOf(KmsKey key) =>
-            KmsKeyUsage.IsWrapped(key, stored) ? KmsKeyLedger.Unknown : RootKey.FingerprintOf(key.Material);
+            KmsKeyUsage.IsWrapped(key, stored) && !unwrapped.Contains(key)
+                ? KmsKeyLedger.Unknown
+                : RootKey.FingerprintOf(key.Material);
     }
 
     private async Task<string?> FindConflictAsync(List<Difference> differences, CancellationToken cancellationToken)

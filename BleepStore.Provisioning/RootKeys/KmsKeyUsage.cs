@@ -32,6 +32,9 @@ internal sealed class KmsKeyUsage(IMetadataStore metadata, KmsKeyRing keys, Root
     // Null until an object needs it, and empty if the store lacks it.
     private byte[]? _builtInKey;
 
+    /// <summary>Keys whose objects may need material that no key service has wrapped. Only their configured material counts.</summary>
+    public KmsKey[] Unwrapped { get; init; } = [];
+
     /// <summary>Returns the use of every key that is configured or needed, by its resource name.</summary>
     /// <param name="isEnough">Ends the scan of a large store early. The counts are then too low.</param>
     public async Task<Dictionary<string, KmsKeyUse>> CountAsync(
@@ -47,7 +50,7 @@ internal sealed class KmsKeyUsage(IMetadataStore metadata, KmsKeyRing keys, Root
                 StringComparer.Ordinal
             );
         var stored = await ProtectedKeys.ReadAsync(metadata, cancellationToken);
-        var wrapped = keys.Keys.Where(key => IsWrapped(key, stored)).ToHashSet();
+        var wrapped = keys.Keys.Where(key => IsWrapped(key, stored)).Except(Unwrapped).ToHashSet();
         var seen = 0L;
         await foreach (var (bucket, name, record) in ListAsync(metadata, cancellationToken))
         {

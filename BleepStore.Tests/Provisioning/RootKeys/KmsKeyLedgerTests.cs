@@ -1,4 +1,7 @@
 using BleepStore.Metadata;
+using BleepStore.Provisioning.RootKeys;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.KeyServices;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.Tests.Maintenance.Ownership;
 using BleepStore.Tests.Transfer.Backups;
@@ -32,6 +35,40 @@ public sealed class KmsKeyLedgerTests : RestoreScenario
         error.Message.ShouldContain("KMS key payroll has other material");
         await StartAsync(Original, seed: 2);
         (await KeySteps.TryGetAsync(Original.Server.Client, Name)).ShouldBe(KeySteps.Ok);
+    }
+
+    [Fact]
+    public async Task A_key_returns_to_its_key_service_only_with_the_material_that_it_used_meanwhile()
+    {
+        await StartAsync(Original, seed: 2);
+        (await KeySteps.TryPutAsync(Original.Server.Client, Name)).ShouldBe(KeySteps.Ok);
+        var metadata = Original.Server.Services.GetRequiredService<IMetadataStore>();
+        var meanwhile = SeededBytes.Create(32, seed: 2);
+        await AddWrappedAsync(SeededBytes.Create(32, seed: 1));
+
+        (await FindConflictAsync([])).ShouldNotBeNull().ShouldContain("KMS key payroll has other material");
+        (await FindConflictAsync(meanwhile)).ShouldBeNull();
+        await AddWrappedAsync(meanwhile);
+        (await FindConflictAsync([])).ShouldBeNull();
+
+        Task<ProtectedKeys> AddWrappedAsync(byte[] material)
+        {
+            var purpose = new KmsKey("payroll", material).Purpose;
+            var wrapped = new ProtectedKey(purpose, RootKey.FingerprintOf(material), "service", "ciphertext");
+            return ProtectedKeys.UpdateAsync(
+                metadata,
+                TimeProvider.System,
+                stored => stored with { Kms = stored.Kms.Add(wrapped) },
+                Token
+            );
+        }
+
+        // The check never calls the key service.
+        Task<string?> FindConflictAsync(byte[] material)
+        {
+            var keys = new KmsKeyRing([new KmsKey("payroll", material) { Service = new KeyProtector(null!) }]);
+            return new KmsKeyCheck(metadata, keys, RootKey.Generate(), TimeProvider.System).FindConflictAsync(Token);
+        }
     }
 
     [Fact]
