@@ -1,4 +1,7 @@
+using System.Collections.Immutable;
 using System.Security.Cryptography;
+using System.Text;
+using BleepStore.Metadata.Records;
 
 namespace BleepStore.Events;
 
@@ -10,6 +13,21 @@ internal static class EventIds
     private const int TimeBits = 48;
     private const int RandomBits = 80;
     private const int Length = 26;
+
+    /// <summary>
+    /// Returns the id of the message that has these rows. A batch delete can be split differently when it is sent again, so its id depends
+    /// on every row. Otherwise, a consumer would take a message with more keys for a duplicate.
+    /// </summary>
+    public static string Of(ImmutableArray<OutboxEvent> rows)
+    {
+        if (rows.Length == 1)
+        {
+            return rows[0].Id;
+        }
+
+        var hash = SHA256.HashData(Encoding.UTF8.GetBytes(string.Join(' ', rows.Select(row => row.Id))));
+        return $"{rows[0].Id}-{Convert.ToHexString(hash, 0, 8)}";
+    }
 
     /// <summary>Creates a unique id.</summary>
     public static string New(DateTimeOffset time)

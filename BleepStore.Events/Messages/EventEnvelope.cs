@@ -14,7 +14,7 @@ internal static class EventEnvelope
     {
         var row = rows[0];
         json.WriteStartObject();
-        json.WriteString("id", row.Id);
+        json.WriteString("id", EventIds.Of(rows));
         json.WriteString("type", row.Intent.Type);
         json.WriteString("timestamp", S3EventRecord.Format(row.Intent.Time));
         json.WriteString("source", Source);
@@ -29,7 +29,7 @@ internal static class EventEnvelope
         var row = rows[0];
         json.WriteStartObject();
         json.WriteString("specversion", "1.0");
-        json.WriteString("id", row.Id);
+        json.WriteString("id", EventIds.Of(rows));
         json.WriteString("type", row.Intent.Type);
         json.WriteString("source", Source);
         json.WriteString("subject", row.Key.Length == 0 || rows.Length > 1 ? row.Bucket : $"{row.Bucket}/{row.Key}");

@@ -56,7 +56,7 @@ internal sealed class EventFormatter(S3EventRecord records)
         var subject = row.Key.Length == 0 || rows.Length > 1 ? row.Bucket : $"{row.Bucket}/{row.Key}";
         return new EventMessage
         {
-            Id = row.Id,
+            Id = EventIds.Of(rows),
             Type = type,
             Subject = subject,
             Time = row.Intent.Time,
