@@ -296,6 +296,35 @@ public sealed class UsersTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
+    public async Task A_server_administrator_can_back_up_to_each_configured_target()
+    {
+        const string Settings = """
+            {"settings":{"backup.targets.0.target":{"value":"/first"},"backup.targets.1.target":{"value":"/second"}}}
+            """;
+        await SignInAsync("#/users/");
+        await Button("New user").First.ClickAsync();
+        await Dialog.GetByLabel("Name").FillAsync(Name);
+        await Dialog.GetByLabel("Access level").SelectOptionAsync("operate");
+        await Button("Create user").ClickAsync();
+        var (key, secret) = await ReadKeyAsync();
+        await Page.GetByText("Not used since").WaitForAsync();
+        await SignOutAsync();
+        await Page.RouteAsync("**/admin/config", route =>
+            route.FulfillAsync(new() { ContentType = "application/json", Body = Settings })
+        );
+        await SignInAsync("#/server/backups", key, secret);
+
+        await Button("Start: Back up now").ClickAsync();
+        await Dialog.GetByLabel("Destination").SelectOptionAsync("/second");
+        var request = await Page.RunAndWaitForRequestAsync(
+            () => Dialog.GetByRole(AriaRole.Button, new() { Name = "Start" }).ClickAsync(),
+            sent => sent.Method == "POST" && sent.Url.EndsWith("/admin/backup", StringComparison.Ordinal)
+        );
+
+        request.PostData.ShouldBe("""{"target":"/second"}""");
+    }
+
+    [Fact]
     public async Task A_disabled_user_is_marked_and_can_be_found_and_deleted()
     {
         await SignInAsync("#/users/");

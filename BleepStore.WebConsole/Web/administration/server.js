@@ -1,7 +1,7 @@
 // The server's integrity check, backup and configuration tabs.
 import { ask, confirm } from '../lib/dialogs.js';
 import { fill, h, icon } from '../lib/dom.js';
-import { check, field, input } from '../lib/forms.js';
+import { check, field, input, select } from '../lib/forms.js';
 import { count, date } from '../lib/format.js';
 import { badge, group, line, panels } from '../panels/panels.js';
 import { job } from './job.js';
@@ -96,12 +96,19 @@ export async function backups({ admin, session, signal }) {
     set = name => settings[name]?.value || undefined;
   const { targets } = await admin('GET', '/admin/backup', { signal });
   let latest = {};
-  // Only root may choose a target or options.
+  // Only root may choose options, or a target that is not configured.
   const startConfigured = () => {
-    const target = set('backup.target') ?? set('backup.targets.0.target');
-    if (!target) throw new Error('No backup target is configured. Set backup.target in the configuration.');
-    const send = () => admin('POST', '/admin/backup', { body: { target } });
-    return ask({ title: 'Back up now', text: `Writes a snapshot to ${target}.`, action: 'Start', send });
+    const configured = Object.keys(settings)
+      .filter(name => /^backup\.(targets\.\d+\.)?target$/.test(name))
+      .map(set)
+      .filter(Boolean);
+    if (!configured.length) throw new Error('No backup target is configured. Set backup.target in the configuration.');
+    const target = select(configured.map(name => [name, name]));
+    const send = () => admin('POST', '/admin/backup', { body: { target: target.value } }).then(() => true);
+    return ask(
+      { title: 'Back up now', action: 'Start', send },
+      field('Destination', target, 'The backup uses the settings that are configured for it.'),
+    );
   };
   const start = () => {
     const target = input({
