@@ -95,6 +95,33 @@ public sealed class PublicFileTests(ConsoleFixture fixture) : ConsoleTest(fixtur
         await CheckPageAsync("rename-public");
     }
 
+    [Fact]
+    public async Task An_upload_to_a_public_name_waits_for_a_confirmation()
+    {
+        await AllowEveryoneAsync("site/*");
+        await OpenBucketAsync("site/");
+
+        await ChooseFileAsync("private.txt");
+        await Button("Cancel").ClickAsync();
+        await ChooseFileAsync("index.txt");
+        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Upload" }).ClickAsync();
+
+        await Link("index.txt").WaitForAsync();
+        (await KeysAsync()).ShouldBe(["site/index.txt"]);
+    }
+
+    private async Task ChooseFileAsync(string name)
+    {
+        var file = new FilePayload
+        {
+            Name = name,
+            MimeType = "text/plain",
+            Buffer = "text"u8.ToArray(),
+        };
+        await Page.GetByLabel("Files to upload").SetInputFilesAsync(file);
+        await Dialog.GetByText($"read site/{name} without credentials").WaitForAsync();
+    }
+
     private async Task AllowEveryoneAsync(string resource) =>
         await S3.PutBucketPolicyAsync(
             Bucket,

@@ -51,6 +51,8 @@ const [old, current, marker] = [
 const file = itemsOf(['k']);
 
 for (const [action, sources, facts, expected] of [
+  ['upload', file, { exposed: [] }, /^$/],
+  ['upload', file, { exposed: ['k'] }, /destination is public.* read k without/],
   ['move', file, { ...to('z/'), versioning: 'Enabled' }, /^$/],
   ['move', file, { ...to('z/'), exposed: ['k'] }, /destination is public.* read k without/],
   ['move', file, { ...to('z/'), versioning: 'Suspended' }, /lost for good/],

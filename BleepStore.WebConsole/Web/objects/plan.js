@@ -46,12 +46,16 @@ const planners = {
   empty,
 };
 
-/** Without versioning, a step must not replace a file unless the user has agreed, which `mayReplace` records. */
-function upload(files, { versioning, mayReplace }) {
+/**
+ * Without versioning, a step must not replace a file unless the user has agreed, which `mayReplace` records.
+ * Facts: `exposed`, the keys that are public.
+ */
+function upload(files, { versioning, mayReplace, exposed }) {
   const replaces = versioning === 'Enabled' || !!mayReplace;
   return {
     steps: files.filter(file => !isTooLong(file.key)).map(file => ({ ...file, replaces })),
     refusals: files.filter(file => isTooLong(file.key)).map(({ key }) => ({ key, reason: 'That name is too long.' })),
+    warnings: warnOfExposure('The destination is public.', exposed),
   };
 }
 

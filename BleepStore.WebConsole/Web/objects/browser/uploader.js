@@ -1,12 +1,35 @@
 // How files get into the file browser: its pickers, its drop target, and the banners of interrupted uploads.
 import { chosenFiles, discard, droppedFiles, interrupted, upload } from '../uploads.js';
+import { findPublicKeys } from '../marks.js';
+import { isTooLong, parentOf, plan } from '../plan.js';
+import { confirm } from '../../lib/dialogs.js';
 import { button, fill, h, icon } from '../../lib/dom.js';
+import { explain } from '../../lib/errors.js';
 import { attempt } from '../../lib/notices.js';
+
+const CHECKED_FILES = 100,
+  MOST_SAMPLES = 500;
+
+/** Returns the keys to check. Of a large upload, these are the first files, and one of each type in each folder. */
+function sample(files) {
+  const keys = files.map(file => file.key).filter(key => !key.endsWith('/') && !isTooLong(key));
+  const kindOf = (key, i) => (i < CHECKED_FILES ? key : `${parentOf(key)}*${/\.[^./]*$/.exec(key) ?? ''}`);
+  return [...new Map(keys.map((key, i) => [kindOf(key, i), key])).values()].slice(0, MOST_SAMPLES);
+}
+
+/** Asks if a file would be public, or if that is unknown. Resolves to a truthy value if the upload may start. */
+async function confirmUpload(s3, bucket, files) {
+  const warnings = await findPublicKeys(s3, bucket, sample(files)).then(
+    exposed => plan('upload', files, { exposed }).warnings,
+    e => [`Failed to check whether the destination is public. ${explain(e)}`],
+  );
+  return !warnings.length || confirm({ title: 'Upload anyway?', text: warnings.join(' '), action: 'Upload' });
+}
 
 /** Creates the hidden pickers `files` and `folder`, and the banners. It calls `beforeUpload` once files have been chosen. */
 export function createUploader({ s3, bucket, prefix, signal, asOf, checkVersioning, changed }, beforeUpload) {
   const send = async chosen => {
-    if (!chosen.length) return;
+    if (!chosen.length || !(await confirmUpload(s3, bucket, chosen))) return;
     beforeUpload();
     const landed = () => {
       changed();
