@@ -1,7 +1,6 @@
 using BleepStore.Metadata;
 using BleepStore.Provisioning.RootKeys;
 using BleepStore.S3.Authentication.Signatures;
-using BleepStore.S3.KeyServices;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.Tests.Maintenance.Ownership;
 using BleepStore.Tests.Transfer.Backups;
