@@ -4,7 +4,7 @@ import { findPublicKeys } from '../marks.js';
 import { isTooLong, parentOf, plan } from '../plan.js';
 import { confirm } from '../../lib/dialogs.js';
 import { button, fill, h, icon } from '../../lib/dom.js';
-import { explain } from '../../lib/errors.js';
+import { explain, isAbort } from '../../lib/errors.js';
 import { attempt } from '../../lib/notices.js';
 
 const CHECKED_FILES = 100,
@@ -19,10 +19,13 @@ function sample(files) {
 
 /** Asks if a file would be public, or if that is unknown. Resolves to a truthy value if the upload may start. */
 async function confirmUpload(s3, bucket, files) {
-  const warnings = await findPublicKeys(s3, bucket, sample(files)).then(
-    exposed => plan('upload', files, { exposed }).warnings,
-    e => [`Failed to check whether the destination is public. ${explain(e)}`],
-  );
+  let warnings;
+  try {
+    warnings = plan('upload', files, { exposed: await findPublicKeys(s3, bucket, sample(files)) }).warnings;
+  } catch (e) {
+    if (isAbort(e)) return false;
+    warnings = [`Failed to check whether the destination is public. ${explain(e)}`];
+  }
   return !warnings.length || confirm({ title: 'Upload anyway?', text: warnings.join(' '), action: 'Upload' });
 }
 
