@@ -167,6 +167,12 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
         {
             await FailAsync(e, cancellationToken);
         }
+        catch
+        {
+            // A canceled attempt has not saved the new circumstances, so their snapshot stays due, also at shutdown.
+            circumstances = _attempt?.Circumstances ?? "";
+            throw;
+        }
         finally
         {
             _attempt = (_time.GetTimestamp(), _time.GetElapsedTime(started), circumstances);

@@ -380,6 +380,30 @@ public sealed class MetadataSnapshotTests
         }
     }
 
+    [Fact]
+    [Part(Parts.Slow)]
+    public async Task A_shutdown_takes_the_due_snapshot_that_it_has_canceled()
+    {
+        using var stopping = new CancellationTokenSource();
+        await using var store = new PoolDeployment(disks: 2, "1+1");
+        var files = await StartWithSnapshotAsync(store);
+        var keyPath = store.Server.Services.GetRequiredService<RootKeyRotation>().Path!;
+        await File.WriteAllTextAsync(keyPath + RootKeySuffixes.Next, new string('a', 64), Token);
+
+        // A snapshot measures the free space before it writes.
+        files.FreeSpace = () =>
+        {
+            stopping.Cancel();
+            return 1L << 30;
+        };
+        await Should.ThrowAsync<OperationCanceledException>(() => store.Snapshots.UpdateAsync(stopping.Token));
+        files.FreeSpace = null;
+
+        await store.Snapshots.FinishAsync(Token);
+
+        store.Snapshots.Latest!.Info.Files.Keys.ShouldContain(SnapshotFiles.KeyFile + RootKeySuffixes.Next);
+    }
+
     private static MetadataDisk Disk(int number, string device) =>
         new(
             new DiskId((uint)number),
