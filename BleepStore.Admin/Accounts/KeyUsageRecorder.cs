@@ -30,7 +30,7 @@ internal sealed class KeyUsageRecorder(KeyUsage usage, ReadOnlyMode readOnly, Jo
         if (usage.HasUnsaved && readOnly.Hold.IsCompleted)
         {
             // A store that cannot be written must not keep the server from stopping.
-            using var limit = new CancellationTokenSource(StopTimeout);
+            using var limit = new CancellationTokenSource(Deadlines.Scale(StopTimeout));
             await usage
                 .SaveAsync(limit.Token)
                 .WaitAsync(limit.Token)
