@@ -185,17 +185,21 @@ public sealed class RareButtonTests(ConsoleFixture fixture) : ConsoleTest(fixtur
     public async Task Dead_letters_are_resent_and_are_dropped_after_a_question()
     {
         // Other tests need the shared server's dead letters.
-        await AnswerAsync(
-            "**/admin/events/dead-letters**",
-            """{"taken":1,"dead_letters":[{"letter":"1","type":"created","bucket":"b","key":"k","target":"closed"}]}"""
-        );
+        const string Route = "**/admin/events/dead-letters**";
+        const string Letters =
+            """{"taken":1,"dead_letters":[{"letter":"1","type":"created","bucket":"b","key":"first","target":"closed"}]}""";
+        await AnswerAsync(Route, Letters);
         await SignInAsync("#/server/events");
         await Heading("Dead letters Undelivered").WaitForAsync();
+        await AnswerAsync(Route, Letters.Replace("first", "second", StringComparison.Ordinal));
 
         await Button("More actions for Dead letters").ClickAsync();
         await MenuItem("Drop all").ClickAsync();
         await Page.RunAndWaitForRequestAsync(() => Button("Drop").ClickAsync(), "**/dead-letters?all=true");
         await Dialog.WaitForAsync(new() { State = WaitForSelectorState.Detached });
+
+        // The row reloads and replaces its buttons, which would lose a click.
+        await Page.GetByText("b/second").WaitForAsync();
         await Page.RunAndWaitForRequestAsync(() => Button("Resend: Dead letters").ClickAsync(), "**/resend?all=true");
     }
 
