@@ -112,6 +112,27 @@ public sealed class RestingHeartbeatTests : IAsyncDisposable
         (await follower.Store.ListServersAsync(Token)).Servers.ShouldHaveSingleItem();
     }
 
+    [Fact]
+    public async Task A_server_that_has_woken_reports_stalled_commits_as_soon_as_one_that_never_rested()
+    {
+        var server = await StartAsync(isCluster: true);
+        await RunAsync(seconds: 30, server);
+        (await server.Heartbeat.SendHeartbeatAsync(Token)).ShouldBe(TimeSpan.FromSeconds(9));
+        var stall = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _engine.Connections[0].BeforeCommit = _ => stall.Task;
+
+        server.Rest.Wake();
+        var sending = server.Heartbeat.SendHeartbeatAsync(Token);
+        _time.Advance(TimeSpan.FromSeconds(9));
+        var early = server.Heartbeat.ListFindings().Count();
+        _time.Advance(TimeSpan.FromSeconds(1));
+        var late = server.Heartbeat.ListFindings().Count();
+        stall.SetResult();
+        await sending;
+
+        (early, late).ShouldBe((0, 1));
+    }
+
     private async Task RunAsync(int seconds, params Server[] running)
     {
         for (var step = 0; step < 4 * seconds; step++)
