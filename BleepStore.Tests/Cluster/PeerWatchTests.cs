@@ -24,6 +24,8 @@ public sealed class PeerWatchTests : IAsyncLifetime
     private ClusterDisks _node = null!;
     private ClusterDisks _peer = null!;
     private volatile bool _isHeld;
+    private volatile bool _isFrozen;
+    private volatile bool _hasIgnoredPoll;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -99,8 +101,31 @@ public sealed class PeerWatchTests : IAsyncLifetime
         await TestTimeout.UntilAsync(() => !_node.Rest.IsCalm);
     }
 
+    [Fact]
+    public async Task A_peer_that_freezes_at_rest_is_offline_within_15_seconds()
+    {
+        _isFrozen = true;
+
+        _time.Advance(TimeSpan.FromSeconds(7));
+        await TestTimeout.UntilAsync(() => _hasIgnoredPoll);
+
+        // These are the ticks of the other eight seconds. The clock stands still, so the link's own timer adds none.
+        for (var tick = 0; tick < 4 * 8; tick++)
+        {
+            _ = _node.Links[0].TickAsync();
+        }
+
+        _node.Links[0].IsOnline.ShouldBeFalse();
+    }
+
     private Task ServeAsync(HttpContext context)
     {
+        if (_isFrozen)
+        {
+            _hasIgnoredPoll = true;
+            return Task.Delay(Timeout.InfiniteTimeSpan, context.RequestAborted);
+        }
+
         var serving = new DiskEndpoints(_peer).HandleAsync(context);
         if (context.Request.Query.ContainsKey(DiskProtocol.Hold) && !serving.IsCompleted)
         {

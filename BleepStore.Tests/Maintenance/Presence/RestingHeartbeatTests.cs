@@ -113,6 +113,27 @@ public sealed class RestingHeartbeatTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_leader_that_freezes_at_the_worst_moment_of_a_rest_is_replaced_within_20_seconds()
+    {
+        var leader = await StartAsync(isCluster: true);
+        var follower = await StartAsync(isCluster: true);
+        await RunAsync(seconds: 60, leader, follower);
+
+        // The follower sees the leader's last heartbeat only when its watch times out, seven seconds later.
+        await follower.Heartbeat.SendHeartbeatAsync(Token);
+        (await leader.Heartbeat.SendHeartbeatAsync(Token)).ShouldBe(TimeSpan.FromSeconds(9));
+        _time.Advance(TimeSpan.FromSeconds(7));
+        follower.DueAt = _time.GetUtcNow();
+        for (var second = 7; second < 20; second++)
+        {
+            follower.Rest.Wake();
+            await RunAsync(seconds: 1, follower);
+        }
+
+        (leader.Heartbeat.IsLeader, follower.Heartbeat.IsLeader).ShouldBe((false, true));
+    }
+
+    [Fact]
     public async Task A_server_that_has_woken_reports_stalled_commits_as_soon_as_one_that_never_rested()
     {
         var server = await StartAsync(isCluster: true);
