@@ -16,7 +16,7 @@ internal sealed partial class DamageReports(PoolContext pool)
 
     private readonly ConcurrentDictionary<(DiskId Disk, Shard Shard), bool> _pending = new();
 
-    /// <summary>Woken by each report, because a scrub finds damage without a request or a commit.</summary>
+    /// <summary>Woken by each report, because background reads find damage without a request or a commit.</summary>
     public RestState? Rest { get; set; }
 
     /// <summary>Queues a damage report in memory, so that the read that found the damage is not delayed.</summary>
