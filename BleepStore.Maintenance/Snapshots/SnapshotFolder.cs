@@ -258,10 +258,10 @@ internal sealed partial class SnapshotFolder(string disk)
         }
     }
 
-    /// <summary>Removes the files of one root key from all snapshots, which stay valid.</summary>
+    /// <summary>Removes the files of one root key from all snapshots, which stay valid, and from one that a crash left unfinished.</summary>
     public void RemoveKey(string keyId)
     {
-        foreach (var directory in List())
+        foreach (var directory in Directory.Exists(_path) ? Directory.GetDirectories(_path) : [])
         {
             var files = Array.FindAll(Directory.GetFiles(directory, SnapshotFiles.KeyFile + "*"), file =>
                 SnapshotFiles.HoldsKey(file, keyId)
