@@ -47,7 +47,7 @@ public sealed class PoolCrashTests(PoolCrashTests.Recorded recorded, ITestOutput
 
     [Theory]
     [InlineData("1+2", 5 << 20)]
-    [InlineData("2+2", (2 << 20) + 12_345)]
+    [InlineData("2+2", 4 << 20)]
     [InlineData("2+2", (4 << 20) + 12_345)]
     public async Task Shards_with_direct_and_short_writes_survive_a_power_loss_only_because_they_are_synced(
         string code,

@@ -25,7 +25,6 @@ public sealed class DirectWriteTests : IAsyncLifetime
 
     [Theory]
     [InlineData(Block - 1)]
-    [InlineData(Block)]
     [InlineData(Block + 1)]
     [InlineData(Large - 1)]
     [InlineData(Large)]
@@ -39,7 +38,7 @@ public sealed class DirectWriteTests : IAsyncLifetime
     public Task A_file_with_a_second_page_of_checksums_is_the_same() => ShouldMatchCachedFileAsync((65 << 20) + 3);
 
     [Theory]
-    [InlineData(Block)]
+    [InlineData(Block + 1)]
     [InlineData(Large)]
     public async Task An_occasional_upload_stays_cached_except_for_its_parity(int length)
     {
@@ -89,9 +88,9 @@ public sealed class DirectWriteTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(Block)]
-    [InlineData(Large)]
-    public async Task Data_shards_bypass_the_cache_while_a_disk_writes_many_files(int length)
+    [InlineData(2 * Block, true)]
+    [InlineData(Large, false)]
+    public async Task Data_shards_bypass_the_cache_while_a_disk_writes_many_files(int length, bool isReplica)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(Token);
         var stalled = new List<Task>();
@@ -106,18 +105,21 @@ public sealed class DirectWriteTests : IAsyncLifetime
                     await new TaskCompletionSource().Task.WaitAsync(stop.Token);
                 },
             };
-            stalled.Add(_rig.WriteAsync(length, source, _rig.NextId(isParity: false)));
+            stalled.Add(_rig.WriteAsync(length, source, NextId()));
             await started.Task.WaitAsync(TestTimeout.Limit, Token);
         }
 
-        await _rig.WriteAsync(length, id: _rig.NextId(isParity: false));
+        await _rig.WriteAsync(length, id: NextId());
+        await _rig.WriteAsync((2 * Block) - 1, id: _rig.NextReplicaId());
         _rig.Files.DirectOffsets.Count.ShouldBe(length / Block);
 
         await stop.CancelAsync();
         await Should.ThrowAsync<OperationCanceledException>(() => Task.WhenAll(stalled));
         _rig.Time.Advance(DirectWrites.CalmTime);
-        await _rig.WriteAsync(length, id: _rig.NextId(isParity: false));
+        await _rig.WriteAsync(length, id: NextId());
         _rig.Files.DirectOffsets.Count.ShouldBe(length / Block);
+
+        BlobId NextId() => isReplica ? _rig.NextReplicaId() : _rig.NextId(isParity: false);
     }
 
     [Fact]
@@ -209,7 +211,7 @@ public sealed class DirectWriteTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(Block)]
+    [InlineData(Block + 1)]
     [InlineData(Large)]
     public async Task A_failed_sync_fails_a_shard_whose_data_bypassed_the_cache(int length)
     {
