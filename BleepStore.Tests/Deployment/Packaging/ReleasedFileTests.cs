@@ -93,6 +93,7 @@ public sealed class ReleasedFileTests(ReleaseBuild release)
             var files = ImageArchive.Read(await release.GetImageAsync(name)).Files;
             files["app/bleepstore.r2r.dll"].Content.AsSpan().SequenceEqual(composite).ShouldBeTrue(name);
             files.Keys.ShouldContain("app/libcoreclr.so", name);
+            Encoding.UTF8.GetString(files["app/bleepstore.runtimeconfig.json"].Content).ShouldContain("CallCountingDelayMs");
         }
     }
 
