@@ -174,8 +174,7 @@ public sealed class TrueResultTests(ConsoleFixture fixture) : ConsoleTest(fixtur
         );
 
     // The server makes the copy, and the page gets the response to a repetition whose source has a new ETag.
-    private async Task CollideAsync(string url) =>
-        await Page.RouteAsync(url, async route =>
+    private async Task CollideAsync(string url) => await Page.RouteAsync(url, async route =>
         {
             if (route.Request.Method != "PUT")
             {

@@ -44,9 +44,11 @@ public sealed class RefusedUpgradeTests
     public async Task The_first_node_of_a_rolling_upgrade_returns_to_the_previous_release()
     {
         var old = await PreviousRelease.GetExecutableAsync();
-        await using var cluster = await ThreeNodeCluster.StartAsync(
-            Token,
-            options => options with { Executable = old }
+        await using var cluster = await ThreeNodeCluster.StartAsync(Token, options =>
+            options with
+            {
+                Executable = old,
+            }
         );
 
         await ShouldReturnAsync(cluster.Servers[0], old);

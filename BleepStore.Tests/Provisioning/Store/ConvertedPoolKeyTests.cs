@@ -24,7 +24,9 @@ public sealed class ConvertedPoolKeyTests
         await node.PutAsync("secret", body);
         await node.StopAsync();
         Directory.GetFiles(cluster.Scratch, "root.key*", SearchOption.AllDirectories).ShouldNotBeEmpty();
-        var unfinished = Directory.CreateDirectory(Path.Join(cluster.Scratch, "disk0", "metadata-snapshots", "unfinished"));
+        var unfinished = Directory.CreateDirectory(
+            Path.Join(cluster.Scratch, "disk0", "metadata-snapshots", "unfinished")
+        );
         File.Copy(Path.Join(node.Home, "root.key"), Path.Join(unfinished.FullName, "root.key"));
 
         InProcessCluster.SetClustered(node, isClustered: true);
