@@ -132,7 +132,16 @@ public sealed class OidcBrowserTests(ConsoleFixture fixture) : ConsoleTest(fixtu
 
         await Button("New user").First.WaitForAsync();
         await Page.GetByText("bob@example.com").WaitForAsync();
+        await Page.GotoAsync($"{proxy.Url}console/#/users/groups");
+        await Button("New group").First.ClickAsync();
+        await Dialog.GetByLabel("Name").FillAsync("editors");
+        await Page.Keyboard.PressAsync("Enter");
+        await Button("More actions for Permissions").WaitForAsync();
         await server.Log.WaitForAsync(":assumed-role/admins/bob@example.com");
+
+        // The empty list has a second button. No request follows it, so the session ends only with the next click.
+        await Page.GotoAsync($"{proxy.Url}console/#/users");
+        await Button("New user").Nth(1).WaitForAsync();
 
         // Replacing the settings removes the Date header, from which the console would correct the clock.
         await Page.Clock.SetSystemTimeAsync(TimeProvider.System.GetUtcNow().AddHours(2).UtcDateTime);
