@@ -3,7 +3,7 @@
 #   docs/measure.sh                 Run all parts except keys.
 #   docs/measure.sh single cluster  Run some of them: single, cluster, uploads-single, uploads-pool, uploads-cluster, uploads-tls,
 #                                   cluster-default, photos, photos-default, download, download-default,
-#                                   first-get, first-get-default, jobs-single, jobs-pool, jobs-cluster, jobs-cluster-default,
+#                                   jobs-single, jobs-pool, jobs-cluster, jobs-cluster-default,
 #                                   links-equal, links-slow, idle-single, idle-cluster,
 #                                   stateless, database-cluster, rebuild, tiering, compression.
 #   docs/measure.sh keys            Measure one node with 1, 10 and 100 million keys. Takes more than an hour.
@@ -26,9 +26,7 @@ trap 'rm -rf "$work"' EXIT
 links="jobs cluster --other-code 2+1 --files 960 --rounds 2"
 uploads="--only put-16m --minio-only --rounds 9 --seconds 2 --jit-seconds 30"
 rates="--only put-1k,put-1m,put-latency,get-1k,get-1m,list --rounds 5 --seconds 1 --jit-seconds 20"
-photos="--only first-put-1m,put-1m,put-4m,get-4m --jit-seconds 25"
 download="--only download-cold --minio-only --files 1 --rounds 9"
-first_get="--only get-4m,first-get-1m,first-get-4m --jit-seconds 25"
 declare -A commands=(
     [single]="peers single $rates"
     [cluster]="peers cluster --code 2+1 $rates"
@@ -37,12 +35,10 @@ declare -A commands=(
     [uploads-cluster]="peers cluster --code 2+1 $uploads"
     [uploads-tls]="peers cluster --code 2+1 --tls $uploads"
     [cluster-default]="peers cluster --code 1+2 $uploads"
-    [photos]="photos cluster --code 2+1 $photos"
-    [photos-default]="photos cluster --code 1+2 $photos"
+    [photos]="photos cluster --code 2+1 --jit-seconds 25"
+    [photos-default]="photos cluster --code 1+2 --jit-seconds 25"
     [download]="jobs cluster --code 2+1 $download"
     [download-default]="jobs cluster --code 1+2 $download"
-    [first-get]="photos cluster --code 2+1 $first_get"
-    [first-get-default]="photos cluster --code 1+2 $first_get"
     [jobs-single]="jobs single"
     [jobs-pool]="jobs pool"
     [jobs-cluster]="jobs cluster --code 2+1"
@@ -58,7 +54,7 @@ declare -A commands=(
     [tiering]="tiering --only speed --tls --objects 1000 --rounds 5"
     [compression]="compression source.tar --rounds 9"
 )
-[[ $# -gt 0 ]] || set -- single cluster uploads-{single,pool,cluster,tls} cluster-default {photos,download,first-get}{,-default} \
+[[ $# -gt 0 ]] || set -- single cluster uploads-{single,pool,cluster,tls} cluster-default {photos,download}{,-default} \
     jobs-{single,pool,cluster,cluster-default} links-{equal,slow} idle-{single,cluster} stateless database-cluster rebuild tiering compression
 for part in "$@"; do
     [[ -n $part && -n ${commands[$part]:-} ]] || { echo "Unknown part '$part'. See --help." >&2; exit 2; }
