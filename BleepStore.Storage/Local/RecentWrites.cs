@@ -9,7 +9,7 @@ namespace BleepStore.Storage.Local;
 /// <param name="maxBytes">The total size of the files that stay cached.</param>
 internal sealed class RecentWrites(long maxBytes, TimeProvider time)
 {
-    /// <summary>The pages of blobs up to this size are never dropped. Every part of a multipart upload but the last is larger.</summary>
+    /// <summary>Blobs up to this size are left to the operating system. Every part of a multipart upload but the last is larger.</summary>
     public const long SmallBlobBytes = 4 << 20;
 
     /// <summary>A file that stays cached for less than this is not worth caching.</summary>

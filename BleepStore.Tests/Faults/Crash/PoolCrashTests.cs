@@ -45,16 +45,10 @@ public sealed class PoolCrashTests(PoolCrashTests.Recorded recorded, ITestOutput
         await ShouldDetectAsync(recorded.Bench, trace);
     }
 
-    [Theory]
-    [InlineData("1+2", 5 << 20)]
-    [InlineData("2+2", 4 << 20)]
-    [InlineData("2+2", (4 << 20) + 12_345)]
-    public async Task Shards_with_direct_and_short_writes_survive_a_power_loss_only_because_they_are_synced(
-        string code,
-        int length
-    )
+    [Fact]
+    public async Task Shards_with_direct_and_short_writes_survive_a_power_loss_only_because_they_are_synced()
     {
-        using var bench = await CrashSimulator.RecordLargeUploadAsync(code, length, Seed, Token);
+        using var bench = await CrashSimulator.RecordLargeUploadAsync(Seed, Token);
         var trace = bench.Recording.Trace;
         var direct = trace.Index().Where(record => record.Item.IsDirectWrite).ToList();
         direct

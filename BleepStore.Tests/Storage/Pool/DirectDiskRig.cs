@@ -57,8 +57,6 @@ internal sealed class DirectDiskRig : IAsyncDisposable
 
     public BlobId NextId(bool isParity = true) => Shard.IdOf(_ids.Next(), new ErasureCode(4, 2), isParity ? 5 : 0);
 
-    public BlobId NextReplicaId() => Shard.IdOf(_ids.Next(), new ErasureCode(1, 2), 2);
-
     /// <summary>Writes a shard. The default is a parity shard on <see cref="Disk"/>.</summary>
     public async Task<Shard> WriteAsync(int length, Stream? source = null, BlobId? id = null, LocalDisk? disk = null)
     {

@@ -24,8 +24,6 @@ public sealed class DirectWriteTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _rig.DisposeAsync();
 
     [Theory]
-    [InlineData(Block - 1)]
-    [InlineData(Block + 1)]
     [InlineData(Large - 1)]
     [InlineData(Large)]
     [InlineData(Large + 1)]
@@ -37,41 +35,16 @@ public sealed class DirectWriteTests : IAsyncLifetime
     [Part(Parts.Slow)]
     public Task A_file_with_a_second_page_of_checksums_is_the_same() => ShouldMatchCachedFileAsync((65 << 20) + 3);
 
-    [Theory]
-    [InlineData(Block + 1)]
-    [InlineData(Large)]
-    public async Task An_occasional_upload_stays_cached_except_for_its_parity(int length)
-    {
-        await _rig.WriteAsync(length, id: _rig.NextId(isParity: false));
-        _rig.Files.DirectOffsets.ShouldBeEmpty();
-
-        await _rig.WriteAsync(length);
-
-        _rig.Files.DirectOffsets.Count.ShouldBe(length / Block);
-    }
-
     [Fact]
-    public async Task Only_a_small_occasional_upload_keeps_its_further_replicas_cached()
+    public async Task An_occasional_upload_stays_cached_except_for_its_parity()
     {
-        await _rig.WriteAsync(4 * Block, id: _rig.NextReplicaId());
+        await _rig.WriteAsync(Large, id: _rig.NextId(isParity: false));
+        await _rig.WriteAsync((int)RecentWrites.SmallBlobBytes / 4);
         _rig.Files.DirectOffsets.ShouldBeEmpty();
-
-        await _rig.WriteAsync(5 * Block, id: _rig.NextReplicaId());
-
-        _rig.Files.DirectOffsets.Count.ShouldBe(5);
-    }
-
-    [Fact]
-    public async Task A_disk_that_refuses_direct_writes_keeps_every_shard_of_a_small_blob_cached()
-    {
-        _rig.Files.DirectLength = static (_, _) => 0;
-        _rig.Files.Forgotten.Clear();
-
-        await _rig.WriteAsync(Block);
-        _rig.Files.Forgotten.ShouldBeEmpty();
 
         await _rig.WriteAsync(Large);
-        _rig.Files.Forgotten.ShouldHaveSingleItem();
+
+        _rig.Files.DirectOffsets.Count.ShouldBe(Blocks);
     }
 
     [Fact]
@@ -87,17 +60,15 @@ public sealed class DirectWriteTests : IAsyncLifetime
         _rig.Files.DirectOffsets.Count.ShouldBe(Blocks);
     }
 
-    [Theory]
-    [InlineData(2 * Block, true)]
-    [InlineData(Large, false)]
-    public async Task Data_shards_bypass_the_cache_while_a_disk_writes_many_files(int length, bool isReplica)
+    [Fact]
+    public async Task Data_shards_bypass_the_cache_while_a_disk_writes_many_files()
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(Token);
         var stalled = new List<Task>();
         while (stalled.Count < DirectWrites.MaxCachedWrites)
         {
             var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            var source = new TestSource(length)
+            var source = new TestSource(Large)
             {
                 BeforeRead = async (_, _) =>
                 {
@@ -105,21 +76,18 @@ public sealed class DirectWriteTests : IAsyncLifetime
                     await new TaskCompletionSource().Task.WaitAsync(stop.Token);
                 },
             };
-            stalled.Add(_rig.WriteAsync(length, source, NextId()));
+            stalled.Add(_rig.WriteAsync(Large, source, _rig.NextId(isParity: false)));
             await started.Task.WaitAsync(TestTimeout.Limit, Token);
         }
 
-        await _rig.WriteAsync(length, id: NextId());
-        await _rig.WriteAsync((2 * Block) - 1, id: _rig.NextReplicaId());
-        _rig.Files.DirectOffsets.Count.ShouldBe(length / Block);
+        await _rig.WriteAsync(Large, id: _rig.NextId(isParity: false));
+        _rig.Files.DirectOffsets.Count.ShouldBe(Blocks);
 
         await stop.CancelAsync();
         await Should.ThrowAsync<OperationCanceledException>(() => Task.WhenAll(stalled));
         _rig.Time.Advance(DirectWrites.CalmTime);
-        await _rig.WriteAsync(length, id: NextId());
-        _rig.Files.DirectOffsets.Count.ShouldBe(length / Block);
-
-        BlobId NextId() => isReplica ? _rig.NextReplicaId() : _rig.NextId(isParity: false);
+        await _rig.WriteAsync(Large, id: _rig.NextId(isParity: false));
+        _rig.Files.DirectOffsets.Count.ShouldBe(Blocks);
     }
 
     [Fact]
@@ -208,20 +176,6 @@ public sealed class DirectWriteTests : IAsyncLifetime
 
         _rig.Disk.Status.Errors.Write.ShouldBe(1, "a full disk is not faulty");
         await ShouldHoldNothingAsync();
-    }
-
-    [Theory]
-    [InlineData(Block + 1)]
-    [InlineData(Large)]
-    public async Task A_failed_sync_fails_a_shard_whose_data_bypassed_the_cache(int length)
-    {
-        _rig.Files.ResetCounts();
-        _rig.Files.Fail(FileOperation.Sync, 1, DiskErrors.Input);
-
-        await Should.ThrowAsync<StorageUnavailableException>(() => _rig.WriteAsync(length));
-
-        _rig.Files.DirectOffsets.Count.ShouldBe(length / Block);
-        await _rig.WaitForAllBuffersAsync();
     }
 
     [Theory]

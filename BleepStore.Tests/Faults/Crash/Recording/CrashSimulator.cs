@@ -79,17 +79,12 @@ internal sealed class CrashSimulator : IDisposable
     }
 
     /// <summary>Records direct writes: see <see cref="PoolRecording.MakeLargeUploadAsync"/>.</summary>
-    public static async Task<CrashSimulator> RecordLargeUploadAsync(
-        string code,
-        int length,
-        int seed,
-        CancellationToken cancellationToken
-    )
+    public static async Task<CrashSimulator> RecordLargeUploadAsync(int seed, CancellationToken cancellationToken)
     {
         var directory = Directory.CreateTempSubdirectory("bleepstore-crash-").FullName;
         return new CrashSimulator(
             directory,
-            await PoolRecording.MakeLargeUploadAsync(directory, code, length, seed, cancellationToken),
+            await PoolRecording.MakeLargeUploadAsync(directory, seed, cancellationToken),
             seed
         );
     }

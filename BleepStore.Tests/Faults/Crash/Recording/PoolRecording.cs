@@ -1,6 +1,7 @@
 using System.Globalization;
 using BleepStore.Api.CommandLine;
 using BleepStore.Provisioning.Store;
+using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Layout;
 using BleepStore.Storage.Pool.Repair;
@@ -78,22 +79,20 @@ internal static class PoolRecording
         }
     }
 
-    /// <summary>Records one upload whose parity shards or further replicas are written past the page cache, except for their unaligned ends.</summary>
+    /// <summary>Records one upload whose two parity shards are written past the page cache, except for their unaligned ends.</summary>
     public static async Task<ServerRecording> MakeLargeUploadAsync(
         string directory,
-        string code,
-        int length,
         int seed,
         CancellationToken cancellationToken
     )
     {
         var (data, recorder) = await ServerRecording.PrepareAsync(directory, cancellationToken);
-        await using var server = await ServerProcess.StartAsync(OptionsOf(recorder, data, code), cancellationToken);
+        await using var server = await ServerProcess.StartAsync(OptionsOf(recorder, data, "2+2"), cancellationToken);
         using var client = new CrashClient { Endpoint = server.S3Url };
         await client.CreateBucketAsync(cancellationToken);
         var bucketAnswered = recorder.Position;
         var worker = new RecordedWorker(number: 0, client, recorder, seed);
-        await worker.RenameAsync(length, times: 0, cancellationToken);
+        await worker.RenameAsync((int)RecentWrites.SmallBlobBytes + 12_345, times: 0, cancellationToken);
         await server.StopAsync(cancellationToken);
         var history = new History(bucketAnswered, worker.Changes, [], []) { HasPool = true };
         await ServerRecording.SaveHistoryAsync(directory, history, cancellationToken);
