@@ -194,7 +194,10 @@ public sealed class ProtectedKmsKeyTests : IAsyncDisposable
         _store.Settings.Remove(setting);
         vault.ConfigureKms(_store.Settings, "documents");
 
-        // Release 0.9.0 started with these settings, and generated new material.
+        // Release 0.9.0 recorded no fingerprint, so it started with these settings, and generated new material.
+        var ledger = new KmsKeyLedger(_store.Server.Services.GetRequiredService<IMetadataStore>(), TimeProvider.System);
+        var (id, fingerprint) = (await ledger.ReadAsync(Token)).ShouldHaveSingleItem();
+        (await ledger.UpdateAsync(id, fingerprint, null, Token)).ShouldBeTrue();
         var withService = new Dictionary<string, string>();
         vault.ConfigureKms(withService, "documents");
         var cache = _store.Server.Services.GetRequiredService<KmsKeyCache>();
