@@ -1,6 +1,5 @@
 using System.Net;
 using System.Reflection.PortableExecutable;
-using System.Text;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Tests.Faults.Crash;
 using BleepStore.Tests.Support.Processes;
@@ -94,9 +93,6 @@ public sealed class ReleasedFileTests(ReleaseBuild release)
             var files = ImageArchive.Read(await release.GetImageAsync(name)).Files;
             files["app/bleepstore.r2r.dll"].Content.AsSpan().SequenceEqual(composite).ShouldBeTrue(name);
             files.Keys.ShouldContain("app/libcoreclr.so", name);
-            Encoding
-                .UTF8.GetString(files["app/bleepstore.runtimeconfig.json"].Content)
-                .ShouldContain("CallCountingDelayMs");
         }
     }
 

@@ -8,8 +8,7 @@ namespace BleepStore.Benchmarks.Load;
 /// </summary>
 internal static class JitWarmup
 {
-    // A release also pauses its compiler for a few seconds when a load reaches new code (ADR 128).
-    private const int QuietSteps = 3;
+    private const int QuietSteps = 2;
 
     private static readonly TimeSpan Step = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
