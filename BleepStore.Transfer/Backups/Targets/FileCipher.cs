@@ -56,11 +56,20 @@ internal sealed class FileCipher(byte[] masterKey)
         for (var number = offset / PlainFrameBytes; !isLast && written < destination.Length; number++)
         {
             var frame = stored[..Math.Min(FrameBytes, stored.Length)];
-            var plain = scratch[..PlainLengthOfFrame(frame.Length)];
-            frames.Decrypt(number, frame, plain);
-            var wanted = plain[Math.Min(skipped, plain.Length)..];
-            var count = Math.Min(wanted.Length, destination.Length - written);
-            wanted[..count].CopyTo(destination[written..]);
+            var length = PlainLengthOfFrame(frame.Length);
+            var start = Math.Min(skipped, length);
+            var count = Math.Min(length - start, destination.Length - written);
+            var wanted = destination.Slice(written, count);
+            if (count == length)
+            {
+                frames.Decrypt(number, frame, wanted);
+            }
+            else
+            {
+                frames.Decrypt(number, frame, scratch[..length]);
+                scratch.Slice(start, count).CopyTo(wanted);
+            }
+
             written += count;
             skipped = 0;
             isLast = frame.Length < FrameBytes;
