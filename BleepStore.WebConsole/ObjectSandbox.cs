@@ -45,7 +45,7 @@ internal static partial class ObjectSandbox
     [GeneratedRegex(
         @"\A(application/pdf|(audio|video)/[a-z0-9-]+)\z",
         RegexOptions.ExplicitCapture,
-        matchTimeoutMilliseconds: 1000
+        matchTimeoutMilliseconds: Timeout.Infinite
     )]
     private static partial Regex ViewerType();
 
@@ -55,7 +55,7 @@ internal static partial class ObjectSandbox
     [GeneratedRegex(
         "(java|ecma|j|live)script|text/css|multipart/",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture,
-        matchTimeoutMilliseconds: 1000
+        matchTimeoutMilliseconds: Timeout.Infinite
     )]
     private static partial Regex ExecutableType();
 }

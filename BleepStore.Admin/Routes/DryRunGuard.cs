@@ -109,7 +109,7 @@ internal static partial class DryRunGuard
     [GeneratedRegex(
         @"\bdry[-_]?run\b\W*(?<value>\w*)",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant,
-        matchTimeoutMilliseconds: 5000
+        matchTimeoutMilliseconds: Timeout.Infinite
     )]
     private static partial Regex Assignment();
 }

@@ -17,7 +17,6 @@ internal sealed partial record PastedTime(DateTimeOffset? At, TimeSpan Ago = def
         + "or a duration such as 2h or 1d12h. Add Z or an offset to a time that has no zone, or an ambiguous one such as CST";
 
     private const int MaxLength = 100;
-    private const int TimeoutMilliseconds = 1000;
     private const RegexOptions Options =
         RegexOptions.ExplicitCapture | RegexOptions.IgnoreCase | RegexOptions.CultureInvariant;
 
@@ -58,7 +57,7 @@ internal sealed partial record PastedTime(DateTimeOffset? At, TimeSpan Ago = def
 
     public DateTimeOffset Resolve(DateTimeOffset now) => At ?? now - Ago;
 
-    [GeneratedRegex("^-?(?<duration>.*?)(ago)?$", Options, TimeoutMilliseconds)]
+    [GeneratedRegex("^-?(?<duration>.*?)(ago)?$", Options, Timeout.Infinite)]
     private static partial Regex Relative { get; }
 
     // Follows the time of day, or a date without one. Go prints an offset and a name, and the date command prints the year after the zone.
@@ -66,11 +65,11 @@ internal sealed partial record PastedTime(DateTimeOffset? At, TimeSpan Ago = def
         @"(?<=:[0-9]{2}(\.[0-9]+)?|^[0-9]{4}[-.][0-9]{2}[-.][0-9]{2}) *"
             + @"((?<offset>[-+][0-9]{2}(:?[0-9]{2})?)( [a-z]{3,5})?|(?<name>[a-z]{1,5}))(?=( [0-9]{4})?$)",
         Options,
-        TimeoutMilliseconds
+        Timeout.Infinite
     )]
     private static partial Regex Zone { get; }
 
-    [GeneratedRegex(@"^(?<year>[0-9]{4})\.(?<month>[0-9]{2})\.(?<day>[0-9]{2})", Options, TimeoutMilliseconds)]
+    [GeneratedRegex(@"^(?<year>[0-9]{4})\.(?<month>[0-9]{2})\.(?<day>[0-9]{2})", Options, Timeout.Infinite)]
     private static partial Regex DottedDate { get; }
 
     // The added Z makes the parser reject a second offset.

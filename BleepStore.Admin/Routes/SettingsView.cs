@@ -29,9 +29,13 @@ internal sealed partial record SettingsView(Dictionary<string, SettingView> Sett
         : !Url().IsMatch(setting.Value) ? setting.Value
         : UrlCredentials().Replace(setting.Value, Redacted);
 
-    [GeneratedRegex("^[a-zA-Z0-9]+://", RegexOptions.CultureInvariant, matchTimeoutMilliseconds: 5000)]
+    [GeneratedRegex("^[a-zA-Z0-9]+://", RegexOptions.CultureInvariant, matchTimeoutMilliseconds: Timeout.Infinite)]
     private static partial Regex Url();
 
-    [GeneratedRegex(@"(?<=://)[^/?]+(?=@)|(?<=\?).+", RegexOptions.CultureInvariant, matchTimeoutMilliseconds: 5000)]
+    [GeneratedRegex(
+        @"(?<=://)[^/?]+(?=@)|(?<=\?).+",
+        RegexOptions.CultureInvariant,
+        matchTimeoutMilliseconds: Timeout.Infinite
+    )]
     private static partial Regex UrlCredentials();
 }

@@ -129,10 +129,10 @@ internal sealed partial record BucketKey(string Name, string Access, string Pref
         time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
 
     // In a policy, ${*} stands for a literal asterisk.
-    [GeneratedRegex("[*?$]", RegexOptions.None, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex("[*?$]", RegexOptions.None, matchTimeoutMilliseconds: Timeout.Infinite)]
     private static partial Regex PolicySyntax();
 
     // PowerShell also ends a string at a typographic quotation mark.
-    [GeneratedRegex(@"['\u2018-\u201B]", RegexOptions.None, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex(@"['\u2018-\u201B]", RegexOptions.None, matchTimeoutMilliseconds: Timeout.Infinite)]
     private static partial Regex PowerShellQuote();
 }

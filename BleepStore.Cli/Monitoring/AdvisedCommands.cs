@@ -41,7 +41,7 @@ internal sealed partial class AdvisedCommands(
 
     private static string Quote(string value) => TerminalText.Escape(ShellText.Quote(value));
 
-    [GeneratedRegex(Pattern, RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex(Pattern, RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: Timeout.Infinite)]
     private static partial Regex QuotedCommand();
 
     private List<(string Name, string Value)> ListGivenOptions() =>

@@ -50,7 +50,7 @@ internal static partial class StatusLayout
     [GeneratedRegex(
         $"(?<=^| )(?:{AdvisedCommands.Pattern}|[^ ])*",
         RegexOptions.ExplicitCapture,
-        matchTimeoutMilliseconds: 1000
+        matchTimeoutMilliseconds: Timeout.Infinite
     )]
     private static partial Regex Word();
 }

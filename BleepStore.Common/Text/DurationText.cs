@@ -26,7 +26,7 @@ internal static partial class DurationText
     [GeneratedRegex(
         @"^((?<count>[0-9]{1,13}(\.[0-9]{1,9})?) ?(?<unit>ns|us|µs|ms|m|[sShHdDwW]) ?){1,8}\z",
         RegexOptions.ExplicitCapture,
-        matchTimeoutMilliseconds: 1000
+        matchTimeoutMilliseconds: Timeout.Infinite
     )]
     private static partial Regex Syntax { get; }
 

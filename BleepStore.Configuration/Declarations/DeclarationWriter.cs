@@ -87,13 +87,13 @@ internal static partial class DeclarationWriter
         return Plain().IsMatch(text) && !isNull ? ScalarStyle.Plain : ScalarStyle.SingleQuoted;
     }
 
-    [GeneratedRegex(@"\$+(?=\{)", RegexOptions.CultureInvariant, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex(@"\$+(?=\{)", RegexOptions.CultureInvariant, matchTimeoutMilliseconds: Timeout.Infinite)]
     private static partial Regex Placeholder();
 
     [GeneratedRegex(
         @"^[A-Za-z0-9_/][A-Za-z0-9_./@+=-]*\z",
         RegexOptions.CultureInvariant,
-        matchTimeoutMilliseconds: 1000
+        matchTimeoutMilliseconds: Timeout.Infinite
     )]
     private static partial Regex Plain();
 }

@@ -200,14 +200,14 @@ internal static partial class UnknownVariables
     [GeneratedRegex(
         @"_SERVICE_(HOST|PORT(_\w+)?)\z|_PORT_[0-9]+_(TCP|UDP|SCTP)(_\w+)?\z|^BLEEPSTORE_(NAME|ENV_\w+)\z",
         RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture,
-        matchTimeoutMilliseconds: 1000
+        matchTimeoutMilliseconds: Timeout.Infinite
     )]
     private static partial Regex ServiceVariable();
 
     [GeneratedRegex(
         @"^\$(\{(?!root_account\})[A-Za-z_][A-Za-z0-9_]*(:?[-?+].*)?\}|\([A-Za-z_][A-Za-z0-9_]*\))\z",
         RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture,
-        matchTimeoutMilliseconds: 1000
+        matchTimeoutMilliseconds: Timeout.Infinite
     )]
     private static partial Regex Placeholder();
 }

@@ -61,6 +61,10 @@ internal sealed partial class RabbitMqHosts(string[] urls, SinkTls tls)
         return factory;
     }
 
-    [GeneratedRegex(@"\s*,\s*(?=[a-zA-Z]+://)", RegexOptions.CultureInvariant, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex(
+        @"\s*,\s*(?=[a-zA-Z]+://)",
+        RegexOptions.CultureInvariant,
+        matchTimeoutMilliseconds: Timeout.Infinite
+    )]
     private static partial Regex Separator();
 }

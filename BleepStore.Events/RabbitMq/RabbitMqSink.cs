@@ -127,7 +127,7 @@ internal sealed partial class RabbitMqSink : IConnectedSink
     [GeneratedRegex(
         "larger than configured max size (?<size>[0-9]+)",
         RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant,
-        matchTimeoutMilliseconds: 1000
+        matchTimeoutMilliseconds: Timeout.Infinite
     )]
     private static partial Regex MaxSize();
 }

@@ -8,30 +8,28 @@ namespace BleepStore.Metadata.Postgres;
 /// </summary>
 internal static partial class LibpqSyntax
 {
-    private const int MatchTimeoutMilliseconds = 10_000;
-
     [GeneratedRegex(
         @"^[a-zA-Z]+://((?<user>[^:@/]*)(:(?<password>[^@/]*))?@)?(?<hosts>[^/?]*)(/(?<dbname>[^?]*))?(\?(?<query>.*))?\z",
         RegexOptions.ExplicitCapture | RegexOptions.Singleline,
-        MatchTimeoutMilliseconds
+        Timeout.Infinite
     )]
     private static partial Regex Url { get; }
 
     [GeneratedRegex(
         @"^(\[(?<host>[^\]]+)\]|(?<host>[^:@\[]*))(:(?<port>[^:@]*))?\z",
         RegexOptions.ExplicitCapture,
-        MatchTimeoutMilliseconds
+        Timeout.Infinite
     )]
     private static partial Regex HostAndPort { get; }
 
     [GeneratedRegex(
         @"\G(?<name>[a-z_]+)\s*=(?>\s*)('(?<value>(\\.|[^\\'])*)'|(?!')(?<value>(\\.|[^\\\s])*))\s*",
         RegexOptions.ExplicitCapture | RegexOptions.Singleline,
-        MatchTimeoutMilliseconds
+        Timeout.Infinite
     )]
     private static partial Regex Pair { get; }
 
-    [GeneratedRegex(@"\\(?<character>.)", RegexOptions.Singleline, MatchTimeoutMilliseconds)]
+    [GeneratedRegex(@"\\(?<character>.)", RegexOptions.Singleline, Timeout.Infinite)]
     private static partial Regex Escape { get; }
 
     public static bool IsUrl(string text) =>

@@ -8,7 +8,7 @@ internal static partial class DrivePaths
 {
     private const int MaxDrives = 4096;
 
-    [GeneratedRegex(@"\{(?<first>[0-9]{1,6})\.\.\.(?<last>[0-9]{1,6})\}", RegexOptions.None, 1000)]
+    [GeneratedRegex(@"\{(?<first>[0-9]{1,6})\.\.\.(?<last>[0-9]{1,6})\}", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex Ellipsis { get; }
 
     /// <summary>Returns distinct absolute paths.</summary>

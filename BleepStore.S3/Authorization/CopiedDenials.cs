@@ -282,7 +282,7 @@ internal sealed partial class CopiedDenials(IMetadataStore metadata, PrincipalBi
     [GeneratedRegex(
         "^A(ID|RO)A[A-Z0-9]+|(?<=^|::)[0-9]{12}(?=$|:)",
         RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant,
-        matchTimeoutMilliseconds: 1000
+        matchTimeoutMilliseconds: Timeout.Infinite
     )]
     private static partial Regex StoreNumber();
 

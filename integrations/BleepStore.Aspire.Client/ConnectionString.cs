@@ -49,7 +49,7 @@ internal static partial class ConnectionString
     [GeneratedRegex(
         @";(?=\s*(?:Endpoint|AccessKey|SecretKey|Region|Bucket|CertificateSha256)\s*=|$)",
         RegexOptions.IgnoreCase,
-        matchTimeoutMilliseconds: 10_000
+        matchTimeoutMilliseconds: Timeout.Infinite
     )]
     private static partial Regex Separator();
 }

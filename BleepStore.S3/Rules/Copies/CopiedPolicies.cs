@@ -414,7 +414,7 @@ internal sealed partial class CopiedPolicies(IMetadataStore metadata, AccountDir
             .AnyAsync(identity => identity.Id == id, cancellationToken);
     }
 
-    [GeneratedRegex("""(?<=:::)[^"/\\]+""", RegexOptions.CultureInvariant, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex("""(?<=:::)[^"/\\]+""", RegexOptions.CultureInvariant, matchTimeoutMilliseconds: Timeout.Infinite)]
     private static partial Regex BucketInArn();
 
     /// <summary>A principal as a policy spells it.</summary>

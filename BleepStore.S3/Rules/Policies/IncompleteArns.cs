@@ -31,6 +31,6 @@ internal static partial class IncompleteArns
         );
 
     // The colon in a variable's name separates no parts.
-    [GeneratedRegex(@"\$\{[^$}]*\}", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex(@"\$\{[^$}]*\}", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: Timeout.Infinite)]
     private static partial Regex Variable();
 }

@@ -225,7 +225,7 @@ internal sealed partial class PrincipalBinding(IMetadataStore metadata, AccountD
     [GeneratedRegex(
         @"^(?<id>A(ID|RO)A[A-Z0-9]+(:[\w+=,.@-]+)?)\|(?<arn>arn:.+)\z",
         RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant,
-        matchTimeoutMilliseconds: 1000
+        matchTimeoutMilliseconds: Timeout.Infinite
     )]
     private static partial Regex BoundName();
 }

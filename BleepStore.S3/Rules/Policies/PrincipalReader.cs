@@ -98,7 +98,7 @@ internal static partial class PrincipalReader
     [GeneratedRegex(
         @"^arn:aws[a-z-]*:iam::(?<account>[\w+=,.@-]+):root\z",
         RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant,
-        matchTimeoutMilliseconds: 1000
+        matchTimeoutMilliseconds: Timeout.Infinite
     )]
     private static partial Regex AccountArn();
 
@@ -106,21 +106,21 @@ internal static partial class PrincipalReader
         @"^arn:aws[a-z-]*:(iam::[\w+=,.@-]+:(user|role)/[\u0021-\u0029\u002B-\u003E\u0040-\u007E]+"
             + @"|sts::[\w+=,.@-]+:(assumed-role/[\w+=,.@-]+/[\w+=,.@-]+|federated-user/[\w+=,.@-]+))\z",
         RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant,
-        matchTimeoutMilliseconds: 1000
+        matchTimeoutMilliseconds: Timeout.Infinite
     )]
     private static partial Regex PrincipalArn();
 
     [GeneratedRegex(
         @"^[\w+=,.@-]{1,128}\z",
         RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant,
-        matchTimeoutMilliseconds: 1000
+        matchTimeoutMilliseconds: Timeout.Infinite
     )]
     private static partial Regex AccountId();
 
     [GeneratedRegex(
         @"^[a-z0-9.-]+\.(amazonaws\.com(\.cn)?|aws\.internal|amazon\.com)\z",
         RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant,
-        matchTimeoutMilliseconds: 1000
+        matchTimeoutMilliseconds: Timeout.Infinite
     )]
     private static partial Regex ServiceName();
 }

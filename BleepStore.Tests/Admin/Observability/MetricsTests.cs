@@ -63,7 +63,7 @@ public sealed class MetricsTests : IDisposable
         buckets
             .Select(line =>
                 Regex
-                    .Match(line, "le=\"(?<le>.*)\"", RegexOptions.ExplicitCapture, TimeSpan.FromSeconds(1))
+                    .Match(line, "le=\"(?<le>.*)\"", RegexOptions.ExplicitCapture, TimeSpan.FromSeconds(10))
                     .Groups["le"]
                     .Value
             )
@@ -289,7 +289,7 @@ public sealed class MetricsTests : IDisposable
                             series.Labels,
                             "(?<name>\\w+)=\"",
                             RegexOptions.ExplicitCapture,
-                            TimeSpan.FromSeconds(1)
+                            TimeSpan.FromSeconds(10)
                         )
                         .Select(match => match.Groups["name"].Value)
                 );

@@ -197,13 +197,13 @@ internal sealed partial class CrashClient(int connections = int.MaxValue) : IDis
     )]
     private static partial Regex Versions();
 
-    [GeneratedRegex("<UploadId>(?<id>[^<]+)</UploadId>", RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex("<UploadId>(?<id>[^<]+)</UploadId>", RegexOptions.ExplicitCapture, 10_000)]
     private static partial Regex UploadId();
 
-    [GeneratedRegex("<Key>(?<key>[^<]+)</Key>", RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex("<Key>(?<key>[^<]+)</Key>", RegexOptions.ExplicitCapture, 10_000)]
     private static partial Regex Keys();
 
-    [GeneratedRegex(@"^<\?xml[^>]*>\s*<Error>", RegexOptions.None, 1000)]
+    [GeneratedRegex(@"^<\?xml[^>]*>\s*<Error>", RegexOptions.None, 10_000)]
     private static partial Regex LateError();
 
     /// <summary>Sends a presigned request and reads the complete response.</summary>

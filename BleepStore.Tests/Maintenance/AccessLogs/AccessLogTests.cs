@@ -337,7 +337,7 @@ public sealed partial class AccessLogTests : IAsyncLifetime
                 key,
                 $@"^p-bleepstore/us-east-1/{bucket.Name}/\d{{4}}/\d\d/\d\d/\d{{4}}-\d\d-\d\d-00-00-00-[0-9A-F]{{16}}$",
                 RegexOptions.None,
-                TimeSpan.FromSeconds(1)
+                TimeSpan.FromSeconds(10)
             )
             .ShouldBeTrue(key);
         (await target.HeadAsync(key)).Header("x-amz-server-side-encryption").ShouldBe("AES256");
@@ -467,11 +467,11 @@ public sealed partial class AccessLogTests : IAsyncLifetime
     [GeneratedRegex(
         @"^\[\d\d/[A-Z][a-z]{2}/\d{4}:\d\d:\d\d:\d\d \+0000\]$",
         RegexOptions.None,
-        matchTimeoutMilliseconds: 1000
+        matchTimeoutMilliseconds: 10_000
     )]
     private static partial Regex TimePattern();
 
-    [GeneratedRegex("\\[[^\\]]*\\]|\"[^\"]*\"|[^ ]+", RegexOptions.None, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex("\\[[^\\]]*\\]|\"[^\"]*\"|[^ ]+", RegexOptions.None, matchTimeoutMilliseconds: 10_000)]
     private static partial Regex Field();
 
     private AccessLogDelivery Delivery => _host.Services.GetRequiredService<AccessLogDelivery>();

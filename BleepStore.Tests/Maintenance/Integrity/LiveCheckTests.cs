@@ -267,7 +267,7 @@ public sealed class LiveCheckTests : IDisposable
             text,
             $"(?m)^{Regex.Escape(series)} (?<value>[0-9]+)",
             RegexOptions.ExplicitCapture,
-            TimeSpan.FromSeconds(1)
+            TimeSpan.FromSeconds(10)
         );
         return value.Success ? int.Parse(value.Groups["value"].Value, CultureInfo.InvariantCulture) : 0;
     }

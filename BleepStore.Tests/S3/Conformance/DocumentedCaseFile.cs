@@ -66,13 +66,13 @@ internal static partial class DocumentedCaseFile
     )]
     private static partial Regex RequestLine();
 
-    [GeneratedRegex("^(?<status>[0-9]{3})( (?<code>[A-Za-z0-9.]+))?$", RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex("^(?<status>[0-9]{3})( (?<code>[A-Za-z0-9.]+))?$", RegexOptions.ExplicitCapture, 10_000)]
     private static partial Regex StatusLine();
 
-    [GeneratedRegex("^(?<name>[A-Za-z0-9-]+): ?(?<value>.*)$", RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex("^(?<name>[A-Za-z0-9-]+): ?(?<value>.*)$", RegexOptions.ExplicitCapture, 10_000)]
     private static partial Regex HeaderLine();
 
-    [GeneratedRegex("^(?<name>[A-Za-z0-9/]+) = ?(?<value>.*)$", RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex("^(?<name>[A-Za-z0-9/]+) = ?(?<value>.*)$", RegexOptions.ExplicitCapture, 10_000)]
     private static partial Regex ElementLine();
 
     /// <summary>Builds a case from its lines.</summary>

@@ -117,6 +117,6 @@ internal sealed partial class DocumentedValues
         return new string(parts[1][0], int.Parse(parts[0], CultureInfo.InvariantCulture));
     }
 
-    [GeneratedRegex(@"\{(?<name>\*|=?[a-z][a-z0-9-]*)(:(?<argument>[^{}]*))?\}", RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex(@"\{(?<name>\*|=?[a-z][a-z0-9-]*)(:(?<argument>[^{}]*))?\}", RegexOptions.ExplicitCapture, 10_000)]
     private static partial Regex Placeholder();
 }

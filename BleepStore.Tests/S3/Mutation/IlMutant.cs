@@ -185,7 +185,7 @@ internal sealed partial record IlMutant(
     [GeneratedRegex(
         "^<+(?<name>[^<>]+)>",
         RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant,
-        matchTimeoutMilliseconds: 1000
+        matchTimeoutMilliseconds: 10_000
     )]
     private static partial Regex Origin();
 }

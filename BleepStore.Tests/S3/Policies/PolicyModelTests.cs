@@ -180,7 +180,7 @@ public sealed class PolicyModelTests
             return list.EnumerateArray()
                     .Any(pattern =>
                         ModelRegex(pattern.GetString()!, keys, wild: true) is { } regex
-                        && Regex.IsMatch(text, regex, options, TimeSpan.FromSeconds(1))
+                        && Regex.IsMatch(text, regex, options, TimeSpan.FromSeconds(10))
                     ) != isNegated;
         }
 
@@ -253,7 +253,7 @@ public sealed class PolicyModelTests
         bool Equal(string value) =>
             wanted.Exists(pattern =>
                 ModelRegex(pattern, keys, op.EndsWith("Like", StringComparison.Ordinal)) is { } regex
-                && Regex.IsMatch(value, regex, options, TimeSpan.FromSeconds(1))
+                && Regex.IsMatch(value, regex, options, TimeSpan.FromSeconds(10))
             );
         return (quantifier, isNegated) switch
         {

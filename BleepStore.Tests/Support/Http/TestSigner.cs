@@ -256,6 +256,6 @@ internal sealed partial class TestSigner(string accessKey, string secret, string
 
     private static void Write(MemoryStream body, string text) => body.Write(Encoding.ASCII.GetBytes(text));
 
-    [GeneratedRegex("[ \t]+", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex("[ \t]+", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]
     private static partial Regex Blanks();
 }

@@ -112,6 +112,23 @@ public sealed class ConventionTests
             .ShouldBeEmpty();
     }
 
+    // A match's time limit follows the wall clock, so a paused or starved server would reject valid input.
+    [Fact]
+    public void No_regular_expression_of_the_product_has_a_time_limit()
+    {
+        var limit = new Regex(
+            @"\[GeneratedRegex\((?!(?:(?!\)\]\n).)*Timeout\.Infinite\s*\)\]\n)",
+            RegexOptions.Singleline,
+            TimeSpan.FromSeconds(10)
+        );
+        RepositoryFiles
+            .Find(".cs")
+            .Where(path => limit.IsMatch(File.ReadAllText(path).ReplaceLineEndings("\n")))
+            .Select(RepositoryFiles.Relative)
+            .Where(path => !path.StartsWith("BleepStore.Tests", StringComparison.Ordinal))
+            .ShouldBeEmpty("Pass Timeout.Infinite, and limit the input's length if the pattern is not linear.");
+    }
+
     [Fact]
     public void Every_operation_has_a_file_named_after_it()
     {

@@ -307,9 +307,9 @@ internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
         }
     }
 
-    [GeneratedRegex(@"(?<=version )\S+", RegexOptions.None, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex(@"(?<=version )\S+", RegexOptions.None, matchTimeoutMilliseconds: Timeout.Infinite)]
     private static partial Regex MinioVersion();
 
-    [GeneratedRegex(@"(?<=garage )\S+", RegexOptions.None, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex(@"(?<=garage )\S+", RegexOptions.None, matchTimeoutMilliseconds: Timeout.Infinite)]
     private static partial Regex GarageVersion();
 }

@@ -99,6 +99,6 @@ internal sealed partial class ListWorkload(
         return First == 0 ? [prefix] : [prefix, ("start-after", KeyOf(keys, First - 1))];
     }
 
-    [GeneratedRegex("<KeyCount>[0-9]*</KeyCount>", RegexOptions.None, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex("<KeyCount>[0-9]*</KeyCount>", RegexOptions.None, matchTimeoutMilliseconds: Timeout.Infinite)]
     private static partial Regex KeyCount();
 }

@@ -36,13 +36,17 @@ internal static partial class MultipartUploads
             ETag().Match(connection.LastHead).Groups["tag"].Value
         );
 
-    [GeneratedRegex("<UploadId>(?<id>[^<]+)</UploadId>", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex(
+        "<UploadId>(?<id>[^<]+)</UploadId>",
+        RegexOptions.ExplicitCapture,
+        matchTimeoutMilliseconds: Timeout.Infinite
+    )]
     private static partial Regex UploadId();
 
     [GeneratedRegex(
         "^etag: *(?<tag>[^\r]+)",
         RegexOptions.ExplicitCapture | RegexOptions.IgnoreCase | RegexOptions.Multiline,
-        matchTimeoutMilliseconds: 1000
+        matchTimeoutMilliseconds: Timeout.Infinite
     )]
     private static partial Regex ETag();
 }

@@ -33,14 +33,14 @@ internal static partial class OidcNames
     [GeneratedRegex(
         @"^https?://[A-Za-z0-9\[][A-Za-z0-9.:\[\]-]*(/[\w.~%!$&'()*+,;=:@/-]*)?\z",
         RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant,
-        matchTimeoutMilliseconds: 1000
+        matchTimeoutMilliseconds: Timeout.Infinite
     )]
     private static partial Regex UrlPattern();
 
     [GeneratedRegex(
         @"^arn:aws:iam::(?<account>[\w+=,.@-]+):oidc-provider/(?<name>.+)\z",
         RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant,
-        matchTimeoutMilliseconds: 1000
+        matchTimeoutMilliseconds: Timeout.Infinite
     )]
     private static partial Regex ArnPattern();
 }

@@ -129,7 +129,7 @@ internal static partial class CliStoryFile
         return (null, output.ToString().TrimEnd('\n'), index);
     }
 
-    [GeneratedRegex(@"^(?<caller>[a-z]*)\$ aws (?<arguments>.+)$", RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex(@"^(?<caller>[a-z]*)\$ aws (?<arguments>.+)$", RegexOptions.ExplicitCapture, 10_000)]
     private static partial Regex CommandLine();
 
     [GeneratedRegex(
@@ -139,12 +139,12 @@ internal static partial class CliStoryFile
     )]
     private static partial Regex OtherLine();
 
-    [GeneratedRegex(@"^([a-z]*\$ aws |[<>%#] )", RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex(@"^([a-z]*\$ aws |[<>%#] )", RegexOptions.ExplicitCapture, 10_000)]
     private static partial Regex NextStep();
 
-    [GeneratedRegex("^! (?<code>[A-Za-z0-9.]+)( (?<message>.+))?$", RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex("^! (?<code>[A-Za-z0-9.]+)( (?<message>.+))?$", RegexOptions.ExplicitCapture, 10_000)]
     private static partial Regex RefusalLine();
 
-    [GeneratedRegex("""(?<part>'[^']*'|"[^"]*"|[^\s'"]+)+""", RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex("""(?<part>'[^']*'|"[^"]*"|[^\s'"]+)+""", RegexOptions.ExplicitCapture, 10_000)]
     private static partial Regex Word();
 }
