@@ -15,7 +15,7 @@ internal static partial class Uptime
     {
         if (OperatingSystem.IsWindows())
         {
-            return TimeSpan.FromMilliseconds(Environment.TickCount64);
+            return WindowsCalls.ReadUptime();
         }
 
         var result = GetTimeCore(OperatingSystem.IsLinux() ? LinuxBootTime : MacMonotonic, out var time);

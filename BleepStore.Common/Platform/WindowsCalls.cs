@@ -68,6 +68,9 @@ internal static partial class WindowsCalls
         return GetVolumePathNameW(path, buffer, MaxPathLength) ? new string(buffer) : null;
     }
 
+    /// <summary>Returns the time since boot. Unlike <see cref="Environment.TickCount64"/>, it includes sleep and hibernation.</summary>
+    public static TimeSpan ReadUptime() => TimeSpan.FromMilliseconds(GetTickCount64());
+
     /// <summary>Ends this process immediately, without running exit handlers.</summary>
     public static void Exit(int code) => TerminateProcess(GetCurrentProcess(), code);
 
@@ -139,6 +142,10 @@ internal static partial class WindowsCalls
     [LibraryImport(Kernel, SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.System32)]
     private static partial nint GetCurrentProcess();
+
+    [LibraryImport(Kernel)]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.System32)]
+    private static partial long GetTickCount64();
 
     [LibraryImport(Kernel, SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.System32)]
