@@ -13,9 +13,11 @@ namespace BleepStore.Tests.EndToEnd.Systems;
 internal static class LinuxRemoval
 {
     /// <summary>The functions of the C library that macOS has, with the same constants and structures in our calls.</summary>
+    /// <remarks>The number of macOS's monotonic clock selects a monotonic clock on Linux too.</remarks>
     private static readonly string[] PortableCalls =
     [
         "_exit",
+        "clock_gettime",
         "dup",
         "flock",
         "fsync",
