@@ -81,7 +81,7 @@ public sealed class ImportPair : IAsyncLifetime
     /// <summary>A server, and requests to it that are signed with the shared clock.</summary>
     internal sealed class Side(TestServer server, TimeProvider time) : IAsyncDisposable
     {
-        private readonly SocketsHttpHandler _handler = new();
+        private readonly SocketsHttpHandler _handler = new() { UseProxy = false };
 
         public TestServer Server => server;
 
@@ -143,7 +143,7 @@ public sealed class ImportPair : IAsyncLifetime
     }
 
     private sealed class AnonymousHandler(HttpStatusCode? status, bool hidesServer)
-        : DelegatingHandler(new SocketsHttpHandler())
+        : DelegatingHandler(new SocketsHttpHandler { UseProxy = false })
     {
         private int _count;
 
