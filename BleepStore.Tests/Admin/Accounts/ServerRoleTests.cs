@@ -84,8 +84,17 @@ public sealed class ServerRoleTests(TeamSite site) : IClassFixture<TeamSite>
         );
     }
 
+    [Fact]
+    public async Task An_administrator_cannot_choose_the_target_of_a_backup()
+    {
+        var ann = await site.CreateUserAsync(Administrator);
+        using var elsewhere = new TemporaryDirectory();
+        var body = new JsonObject { ["target"] = elsewhere.Path };
+
+        (await site.AdminAsync(ann, "POST", "/admin/backup", body.ToJsonString())).Status.ShouldBe(403);
+    }
+
     [Theory]
-    [InlineData("target", "'/var/empty/elsewhere'")]
     [InlineData("keep", "1")]
     [InlineData("rate", "'1MiB'")]
     [InlineData("with_root_key", "true")]

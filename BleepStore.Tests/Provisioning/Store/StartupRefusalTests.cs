@@ -159,6 +159,7 @@ public sealed class StartupRefusalTests : IDisposable
         bool isRejected
     )
     {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Only Linux has a mount table.");
         var options = Load($"metadata: {{allow_network_file_system: {isAccepted}}}");
 
         var error = Record.Exception(() =>
