@@ -1,3 +1,4 @@
+using BleepStore.Common;
 using BleepStore.Configuration.Reading;
 using BleepStore.Maintenance.Settings;
 using BleepStore.Storage.FileSystem;
@@ -110,7 +111,8 @@ internal static class BackupSection
             }
         }
 
-        static bool Contains(string outer, string inner) => inner.StartsWith(outer, StringComparison.Ordinal);
+        static bool Contains(string outer, string inner) =>
+            inner.Length >= outer.Length && PathCase.IsSame(outer, inner[..outer.Length]);
     }
 
     private static string PlaceOf(string target)

@@ -1,7 +1,10 @@
+using BleepStore.Configuration;
+using BleepStore.Configuration.Sources;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata.Files;
 using BleepStore.Provisioning.Store;
 using BleepStore.Tests.Maintenance.Ownership;
+using BleepStore.Transfer.Backups.Targets;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Provisioning;
@@ -87,6 +90,28 @@ public sealed class PathCaseTests : IDisposable
         await second.RunSuccessfullyAsync("backup", target, "--keep", "1");
 
         Directory.GetFiles(Path.Join(target, "snapshots"), "*.json").Length.ShouldBe(_ignoresCase ? 1 : 2);
+    }
+
+    [Fact]
+    public void A_backup_gets_the_settings_of_a_target_only_in_the_same_directory() =>
+        BackupTargets.AreSame(Lower, Upper).ShouldBe(_ignoresCase);
+
+    [Fact]
+    public void Two_backup_targets_overlap_only_in_the_same_directory()
+    {
+        var variables = new Dictionary<string, string>
+        {
+            ["BLEEPSTORE__BACKUP__TARGETS__0__TARGET"] = Lower,
+            ["BLEEPSTORE__BACKUP__TARGETS__0__INTERVAL"] = "1d",
+            ["BLEEPSTORE__BACKUP__TARGETS__1__TARGET"] = Path.Join(Upper, "inner"),
+            ["BLEEPSTORE__BACKUP__TARGETS__1__INTERVAL"] = "1d",
+        };
+
+        var error = Record.Exception(() =>
+            ConfigurationLoader.Load(file: null, variables, new Dictionary<string, SourcedValue>())
+        );
+
+        (error?.Message.Contains("overlaps", StringComparison.Ordinal)).ShouldBe(_ignoresCase ? true : null);
     }
 
     [Fact]

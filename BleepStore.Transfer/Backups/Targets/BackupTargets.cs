@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using BleepStore.Common;
 using BleepStore.Maintenance.Settings;
 
 namespace BleepStore.Transfer.Backups.Targets;
@@ -32,7 +33,10 @@ internal static class BackupTargets
         section.Targets.FirstOrDefault(entry => AreSame(entry.Target, name)) ?? section;
 
     public static bool AreSame(string? configured, string name) =>
-        configured is not null && IsValid(configured) && IsValid(name) && Normalize(configured) == Normalize(name);
+        configured is not null
+        && IsValid(configured)
+        && IsValid(name)
+        && PathCase.IsSame(Normalize(configured), Normalize(name));
 
     /// <summary>Removes any trailing slash from the name, and converts a folder name to an absolute path.</summary>
     /// <exception cref="BackupTargetException">The name is invalid.</exception>
