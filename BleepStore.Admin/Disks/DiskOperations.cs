@@ -5,6 +5,7 @@ using BleepStore.Maintenance.Integrity;
 using BleepStore.Maintenance.Pool;
 using BleepStore.Maintenance.Snapshots;
 using BleepStore.Provisioning.Store;
+using BleepStore.Provisioning.Store.Conversion;
 
 namespace BleepStore.Admin.Disks;
 
@@ -47,6 +48,10 @@ internal static partial class DiskOperations
         }
 
         services.AddHostedService<PoolMaintenance>();
+        if (options is { Cluster: not null, Server.IsReadOnly: false })
+        {
+            services.AddHostedService<ConversionCleanup>();
+        }
     }
 
     /// <summary>Reports at startup which failures the store survives. Does nothing if the store has no disk pool.</summary>

@@ -258,6 +258,22 @@ internal sealed partial class SnapshotFolder(string disk)
         }
     }
 
+    /// <summary>Deletes the snapshots of a term and all earlier ones, and an unfinished one. A snapshot whose term is unreadable stays.</summary>
+    public void DeleteThrough(long lastTerm, Action onProgress)
+    {
+        var unfinished = Path.Join(_path, UnfinishedName);
+        Delete(unfinished);
+        string[] directories = Directory.Exists(_path) ? Directory.GetDirectories(_path) : [];
+        foreach (var directory in directories.Where(path => FindInfo(path)?.Term <= lastTerm))
+        {
+            onProgress();
+
+            // An interrupted deletion could otherwise leave files whose term is unknown.
+            DurableFile.MoveDirectory(directory, unfinished);
+            Delete(unfinished);
+        }
+    }
+
     /// <summary>Removes the files of one root key from all snapshots, which stay valid, and from one that a crash left unfinished.</summary>
     public void RemoveKey(string keyId)
     {

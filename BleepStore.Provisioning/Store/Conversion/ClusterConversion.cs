@@ -14,6 +14,7 @@ using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Rules.Clones;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.Transfer.MetadataExportImport;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Provisioning.Store.Conversion;
 
@@ -223,33 +224,38 @@ internal sealed class ClusterConversion : IAsyncDisposable
     }
 
     /// <summary>
-    /// Removes the node's root keys from the pool's metadata snapshots, which a cluster never replaces. With such a snapshot, the old key
-    /// would also open the objects that the cluster encrypts later. Any other key stays, because it may exist nowhere else.
+    /// Records what <see cref="ConversionCleanup"/> may remove from the disks. Their snapshots and log are obsolete only if the converted
+    /// database owns the disks and is not older than the log, which is also what a standalone server requires before it replaces them.
     /// </summary>
-    public static void RemoveKeysFromDisks(OpenedStore store, BleepStoreOptions options, Action<string> warn)
+    public async Task RecordSupersededAsync(
+        OpenedStore store,
+        BleepStoreOptions options,
+        CancellationToken cancellationToken
+    )
     {
         if (store.Disks is not { } pool)
         {
             return;
         }
 
-        string[] ids = [.. store.RootKey.Ids.Union(ListKeyFileIds(options), StringComparer.Ordinal)];
-        foreach (var disk in MetadataDisks.ListOnline(pool.Disks))
-        {
-            try
-            {
-                foreach (var id in ids)
-                {
-                    new SnapshotFolder(disk.Path).RemoveKey(id);
-                    KeptMetadata.RemoveKey(disk.Path, id);
-                }
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                warn($"Failed to remove the root key from the metadata snapshots on {disk.Path}: {e.Message}");
-            }
-        }
+        var kept = KeptMetadata.TermOf(await _store.FindPropertyAsync(KeptMetadata.Property, cancellationToken));
+        var mark = _store.Logging.ReadMark();
+        var history = await DiskHistory.ReadAsync(
+            MetadataDisks.ListOnline(pool.Disks),
+            StoreId,
+            mark,
+            kept,
+            new DiskCalls(TimeProvider.System, NullLogger.Instance),
+            cancellationToken
+        );
+        var isCurrent = store.Ownership.Mismatch is null && !history.IsNewer;
+        long? last = isCurrent ? Math.Max(history.HighestTerm, mark?.Position.Term ?? 0) : null;
+        new SupersededMetadata(kept, last, [.. ListKeyIds(store, options)]).Save(options.Cluster!);
     }
+
+    /// <summary>Lists the root keys that this node has outside its disks: the cluster's, and those of the standalone server's key file.</summary>
+    public static IEnumerable<string> ListKeyIds(OpenedStore store, BleepStoreOptions options) =>
+        store.RootKey.Ids.Union(ListKeyFileIds(options), StringComparer.Ordinal);
 
     private static IEnumerable<string> ListKeyFileIds(BleepStoreOptions options)
     {

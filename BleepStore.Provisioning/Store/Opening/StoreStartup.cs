@@ -397,7 +397,7 @@ internal sealed class StoreStartup(
         if (conversion is not null)
         {
             await conversion.RecordMoveAsync(store, environment.Time.GetUtcNow(), cancellationToken);
-            ClusterConversion.RemoveKeysFromDisks(store, options, message => _log.Report(LogLevel.Warning, message));
+            await conversion.RecordSupersededAsync(store, options, cancellationToken);
             await conversion.FinishAsync();
         }
     }

@@ -58,6 +58,7 @@ export const descriptions = {
   // Several servers
   cluster_membership: 'Tracks which nodes belong to the cluster.',
   cluster_monitoring: 'Collects the status of every node.',
+  conversion_cleanup: 'Removes a converted server’s old metadata copies from this node’s disks.',
   etcd_supervision: 'Keeps this node’s etcd running.',
   event_backlog_sampling: 'Measures how many events are pending.',
   heartbeat: 'Tells the other servers that this one is running.',
