@@ -104,11 +104,10 @@ internal sealed class AnonymousProbe(ImportRun run, BucketMapping mapping, Remot
             return false;
         }
 
-        // A server can answer HEAD without the key.
         Task<bool?> answer;
         lock (_lock)
         {
-            _kmsAnswer ??= AskAsync(Head(listed) with { Method = HttpMethod.Get }, cancellationToken);
+            _kmsAnswer ??= AskAsync(GetWithKey(listed), cancellationToken);
             answer = _kmsAnswer;
         }
 
@@ -170,7 +169,7 @@ internal sealed class AnonymousProbe(ImportRun run, BucketMapping mapping, Remot
             var kind = (attempt, listed.IsLatest, usesKms);
             if (!_aclAnswers.TryGetValue(kind, out var answer))
             {
-                answer = AskAsync(Head(listed), cancellationToken);
+                answer = AskAsync(usesKms ? GetWithKey(listed) : Head(listed), cancellationToken);
                 _aclAnswers[kind] = answer;
             }
 
@@ -269,6 +268,9 @@ internal sealed class AnonymousProbe(ImportRun run, BucketMapping mapping, Remot
 
     private S3Call Head(RemoteVersion version) =>
         new(HttpMethod.Head, source.Name, version.Key, ("versionId", version.IsLatest ? null : version.VersionId));
+
+    // A server can answer HEAD without the key.
+    private S3Call GetWithKey(RemoteVersion version) => Head(version) with { Method = HttpMethod.Get };
 
     /// <summary>Returns whether the source serves a request without credentials, or null if it gives no answer.</summary>
     private async Task<bool?> AskAsync(S3Call call, CancellationToken cancellationToken, bool isOptional = false)

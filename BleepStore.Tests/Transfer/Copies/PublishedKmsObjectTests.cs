@@ -35,6 +35,26 @@ public sealed class PublishedKmsObjectTests(CopyFixture fixture) : IClassFixture
     }
 
     [Fact]
+    public async Task An_ACL_does_not_publish_an_SSE_KMS_object_that_the_source_refuses()
+    {
+        var bucket = fixture.NewName();
+        var source = fixture.Source;
+        await using var target = await StartAsync(MinioMode, "server.public_acls=honor");
+        var acl = ("x-amz-acl", "public-read");
+        await SendAsync(source, "PUT", $"/{bucket}");
+        await SendAsync(source, "PUT", $"/{bucket}/plain", "text", acl);
+        await SendAsync(source, "PUT", $"/{bucket}/kms", "secret", acl, ("x-amz-server-side-encryption", "aws:kms"));
+
+        await ImportAsync(0, source, target, bucket);
+
+        var http = target.CreateHttpClient();
+        using var response = await http.GetAsync($"{bucket}/kms", Token);
+        response.IsSuccessStatusCode.ShouldBeFalse();
+        (await http.GetStringAsync($"{bucket}/plain", Token)).ShouldBe("text");
+        (await ImportFixture.ReadAsync(target.Client, bucket, "kms")).ShouldBe("secret");
+    }
+
+    [Fact]
     public async Task A_restore_into_another_store_in_MinIO_mode_withholds_an_SSE_KMS_object_that_it_would_publish()
     {
         var bucket = fixture.NewName();
