@@ -31,7 +31,10 @@ internal sealed record SupersededMetadata(long KeptTerm, long? LastTerm, Immutab
             long.TryParse(kept, CultureInfo.InvariantCulture, out var keptTerm)
             && long.TryParse(last, CultureInfo.InvariantCulture, out var lastTerm)
             ? new SupersededMetadata(keptTerm, lastTerm, ids)
-            : None with { KeyIds = ids };
+            : None with
+            {
+                KeyIds = ids,
+            };
     }
 
     public void Save(ClusterSettings cluster) =>
