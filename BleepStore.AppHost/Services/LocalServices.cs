@@ -13,10 +13,16 @@ internal static class LocalServices
     // PostgreSQL cannot run as root. When started as root, the script runs PostgreSQL as the postgres user.
     // It opens no Unix socket, whose path in the temporary directory of macOS would be too long.
     // PostgreSQL logs everything to standard error, whose lines Aspire shows as errors.
-    private const string StartPostgres = """
+    // A stop waits for initdb, which otherwise removes its files while the next start uses the directory.
+    public const string StartPostgres = """
         as=
         if [ "$(id -u)" = 0 ]; then chown postgres "$1"; as="setpriv --reuid=postgres --regid=postgres --clear-groups"; fi
-        [ -d "$1/data" ] || $as "$2/initdb" --pgdata="$1/data" --username=postgres --auth=trust --encoding=UTF8 --locale=C --no-sync > /dev/null || exit 1
+        if [ ! -d "$1/data" ]; then
+            trap 'kill $! 2> /dev/null; wait; exit 1' INT TERM
+            $as "$2/initdb" --pgdata="$1/data" --username=postgres --auth=trust --encoding=UTF8 --locale=C --no-sync > /dev/null &
+            wait $! || exit 1
+            trap - INT TERM
+        fi
         exec $as "$2/postgres" -D "$1/data" -h 127.0.0.1 -p "$3" -c unix_socket_directories= 2>&1
         """;
 

@@ -1,9 +1,11 @@
+using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using Aspire.Hosting;
 using Aspire.Hosting.ApplicationModel;
 using Aspire.Hosting.Testing;
 using BleepStore.AppHost.Groups;
+using BleepStore.AppHost.Services;
 using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.AppHost;
@@ -71,6 +73,40 @@ public sealed class GroupCommandTests
 
         using var main = graph.CreateS3Client("bleepstore");
         ((await main.ListBucketsAsync(limit.Token)).Buckets ?? []).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_database_that_is_stopped_while_it_is_created_ends_only_after_its_cleanup()
+    {
+        if (OperatingSystem.IsWindows() || !Directory.Exists("/usr/lib/postgresql"))
+        {
+            TestRequirement.Missing("PostgreSQL was not found. Install the postgresql package.");
+            return;
+        }
+
+        var token = TestContext.Current.CancellationToken;
+        using var folder = new TemporaryDirectory();
+        const string initdb = """
+            #!/bin/sh
+            trap 'touch "${0%/*}/cleaned"; exit 1' TERM
+            touch "${0%/*}/started"
+            while [ -e "$0" ]; do sleep 0.1; done
+            """;
+        await File.WriteAllTextAsync(folder.Join("initdb"), initdb, token);
+        File.SetUnixFileMode(
+            folder.Join("initdb"),
+            UnixFileMode.UserRead | UnixFileMode.UserExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute
+        );
+        using var script = Process.Start(
+            "/bin/sh",
+            ["-c", LocalServices.StartPostgres, "postgres", folder.Path, folder.Path]
+        );
+        await TestTimeout.UntilAsync(() => File.Exists(folder.Join("started")));
+
+        ProcessSignal.Send(script.Id, ProcessSignal.Terminate);
+        await script.WaitForExitAsync(token).WaitAsync(TestTimeout.Limit, token);
+
+        File.Exists(folder.Join("cleaned")).ShouldBeTrue();
     }
 
     // Returns null while Aspire's own properties would make the dashboard show the command line.
