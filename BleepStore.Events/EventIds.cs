@@ -14,6 +14,10 @@ internal static class EventIds
     private const int RandomBits = 80;
     private const int Length = 26;
 
+    // Every write needs an id, and new random bytes for each would cost a small write a few percent of its CPU time.
+    private static readonly UInt128 Start = BitConverter.ToUInt128(RandomNumberGenerator.GetBytes(16));
+    private static ulong _count;
+
     /// <summary>
     /// Returns the id of the message that has these rows. A batch delete can be split differently when it is sent again, so its id depends
     /// on every row. Otherwise, a consumer would take a message with more keys for a duplicate.
@@ -32,14 +36,9 @@ internal static class EventIds
     /// <summary>Creates a unique id.</summary>
     public static string New(DateTimeOffset time)
     {
-        Span<byte> random = stackalloc byte[RandomBits / 8];
-        RandomNumberGenerator.Fill(random);
-        var value = (UInt128)(ulong)time.ToUnixTimeMilliseconds() & (((UInt128)1 << TimeBits) - 1);
-        foreach (var part in random)
-        {
-            value = (value << 8) | part;
-        }
-
+        var milliseconds = (UInt128)(ulong)time.ToUnixTimeMilliseconds() & (((UInt128)1 << TimeBits) - 1);
+        var unique = (Start + Interlocked.Increment(ref _count)) & (((UInt128)1 << RandomBits) - 1);
+        var value = (milliseconds << RandomBits) | unique;
         return string.Create(Prefix.Length + Length, value, static (text, rest) =>
         {
             Prefix.CopyTo(text);
