@@ -18,6 +18,8 @@ const days = new Intl.DateTimeFormat(languages, {
   timeZoneName: 'short',
 });
 const numbers = new Intl.NumberFormat(languages);
+const wholes = new Intl.NumberFormat(languages, { maximumFractionDigits: 0 });
+const tenths = new Intl.NumberFormat(languages, { maximumFractionDigits: 1 });
 
 export const number = n => numbers.format(n);
 
@@ -25,7 +27,7 @@ export const number = n => numbers.format(n);
 export function bytes(n) {
   let unit = 0;
   for (; n >= 1023.5 && unit < units.length - 1; unit++) n /= 1024;
-  return `${new Intl.NumberFormat(languages, { maximumFractionDigits: unit && n < 100 ? 1 : 0 }).format(n)}\u00a0${units[unit]}`;
+  return `${(unit && n < 100 ? tenths : wholes).format(n)}\u00a0${units[unit]}`;
 }
 
 /** Formats a time with its time zone. */

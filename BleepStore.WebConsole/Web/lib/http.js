@@ -20,8 +20,11 @@ export class RequestError extends Error {
 }
 
 // Browsers treat header values as Latin-1, so convert to and from UTF-8 bytes.
-const toHeader = value => Array.from(new TextEncoder().encode(String(value)), b => String.fromCharCode(b)).join('');
+const ASCII = /^\p{ASCII}*$/u;
+const toHeader = value =>
+  ASCII.test(value) ? value : Array.from(new TextEncoder().encode(value), b => String.fromCharCode(b)).join('');
 function fromHeader(value) {
+  if (ASCII.test(value)) return value;
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(Uint8Array.from(value, c => c.charCodeAt(0)));
   } catch {

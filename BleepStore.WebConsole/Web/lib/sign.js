@@ -97,8 +97,17 @@ function scopeOf({ region }, service = 's3') {
   return { stamp, parts: [stamp.slice(0, 8), region, service, 'aws4_request'] };
 }
 
-function signature(secret, { stamp, parts }, canonical) {
-  const key = parts.reduce((k, part) => hmac(k, part), encoder.encode('AWS4' + secret));
+// Deriving the key takes most of a signature's hashes, and a bulk action signs thousands of requests with one key.
+const derived = new WeakMap();
+function signingKey(keys, parts) {
+  const inputs = JSON.stringify([keys.secret, ...parts]);
+  if (derived.get(keys)?.inputs !== inputs)
+    derived.set(keys, { inputs, key: parts.reduce((k, part) => hmac(k, part), encoder.encode('AWS4' + keys.secret)) });
+  return derived.get(keys).key;
+}
+
+function signature(keys, { stamp, parts }, canonical) {
+  const key = signingKey(keys, parts);
   return hex(hmac(key, ['AWS4-HMAC-SHA256', stamp, parts.join('/'), hex(sha256(canonical))].join('\n')));
 }
 
@@ -121,7 +130,7 @@ export function signed(
     .sort(([a], [b]) => (a < b ? -1 : 1));
   const names = toSign.map(([k]) => k).join(';');
   const canonical = [method, path, search, ...toSign.map(p => p.join(':')), '', names, hash].join('\n');
-  all.authorization = `AWS4-HMAC-SHA256 Credential=${keys.id}/${scope.parts.join('/')}, SignedHeaders=${names}, Signature=${signature(keys.secret, scope, canonical)}`;
+  all.authorization = `AWS4-HMAC-SHA256 Credential=${keys.id}/${scope.parts.join('/')}, SignedHeaders=${names}, Signature=${signature(keys, scope, canonical)}`;
   return { url: endpoint + urlPathOf(path) + (search && '?' + search), headers: all };
 }
 
@@ -138,5 +147,5 @@ export function presigned(keys, /** @type {Options} */ { method = 'GET', endpoin
     'X-Amz-Security-Token': keys.token,
   });
   const canonical = [method, path, search, 'host:' + new URL(endpoint).host, '', 'host', 'UNSIGNED-PAYLOAD'].join('\n');
-  return `${endpoint}${urlPathOf(path)}?${search}&X-Amz-Signature=${signature(keys.secret, scope, canonical)}`;
+  return `${endpoint}${urlPathOf(path)}?${search}&X-Amz-Signature=${signature(keys, scope, canonical)}`;
 }
