@@ -150,7 +150,8 @@ public sealed class SqliteFullDiskTests
                 Cancellation
             );
 
-            foreach (var keys in stored.Chunk(100))
+            // Erasing content writes as many bytes to the WAL. As in a server, a batch is much smaller than the reserve.
+            foreach (var keys in stored.Chunk(25))
             {
                 await bed.Store.ExecuteAsync(bed.Delete(keys), Cancellation);
                 await bed.CollectAsync(Cancellation);
