@@ -137,7 +137,7 @@ internal sealed class RequestDispatcher(
         }
 
         // Health probes and metrics scrapes have returned above, so they do not end a rest.
-        jobs.Rest.Wake();
+        jobs.Rest.WakeForWork();
         reads.Apply(context);
         try
         {
@@ -145,7 +145,7 @@ internal sealed class RequestDispatcher(
         }
         finally
         {
-            jobs.Rest.Wake();
+            jobs.Rest.WakeForWork();
             drain.Leave();
         }
     }

@@ -37,7 +37,7 @@ internal sealed class PeerCall(PeerLink link, PeerConnection connection) : IDisp
         try
         {
             // Only the polls of a node that is awake end a stalled call quickly.
-            link.Rest.Wake();
+            link.Rest.WakeForWork();
             (_counted = link.Schedule).OnCallStarted();
             _limit.CancelAfter(timeout);
             _response = await connection.Http.SendAsync(request, _limit.Token);

@@ -140,7 +140,7 @@ internal sealed class CommitBuffer
 
         if (RowKeys.ExceedHeartbeat(record.Changes))
         {
-            Rest?.Wake();
+            Rest?.WakeForWork();
         }
 
         var isAccepted = record.IsSatisfiedBy(

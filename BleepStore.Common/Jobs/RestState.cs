@@ -19,11 +19,19 @@ internal sealed class RestState(TimeProvider time)
     // Activity is recorded at most this often, so that concurrent requests only read the shared state.
     private static readonly TimeSpan Resolution = TimeSpan.FromMilliseconds(100);
 
+    // Together, the resting jobs would delay the request that wakes them. The last pause is no longer than a round of peer polls.
+    private static readonly TimeSpan[] ResumePauses =
+    [
+        .. Enumerable.Range(4, 12).Select(step => step * TimeSpan.FromMilliseconds(50)),
+    ];
+
     private CancellationTokenSource _nextWake = new();
     private volatile bool _isEnabled;
     private long _enabledAt;
     private long _activeAt;
     private long _peerActiveAt;
+    private int _urgentWakes;
+    private uint _pauses;
 
     /// <summary>Returns true while a client's request is in progress.</summary>
     public Func<bool> HasRequests { get; set; } = static () => false;
@@ -44,10 +52,17 @@ internal sealed class RestState(TimeProvider time)
         _isEnabled = true;
     }
 
-    /// <summary>Reports activity of this server, such as a request, a commit or a failure. Cheap, and safe to call under a lock.</summary>
-    public void Wake() => Record(ref _activeAt);
+    /// <summary>Reports a failure or another change that needs the resting jobs at once. Cheap, and safe to call under a lock.</summary>
+    public void Wake()
+    {
+        Interlocked.Increment(ref _urgentWakes);
+        Record(ref _activeAt);
+    }
 
-    /// <summary>Reports that a peer is not calm.</summary>
+    /// <summary>Like <see cref="Wake"/>, for a request or a commit. The rest ends now, but its waits end one by one within a second.</summary>
+    public void WakeForWork() => Record(ref _activeAt);
+
+    /// <summary>Reports that a peer is not calm. The waits end as for <see cref="WakeForWork"/>.</summary>
     public void WakeForPeer() => Record(ref _peerActiveAt);
 
     /// <summary>If the server is resting, waits for the next tick, a wake, the signal or cancellation. Never throws.</summary>
@@ -82,11 +97,23 @@ internal sealed class RestState(TimeProvider time)
     {
         // Take the token first, so that a wake after the check cancels it.
         var wake = NextWake;
-        if (condition())
+        var urgentWakes = Volatile.Read(ref _urgentWakes);
+        if (!condition())
         {
-            using var end = CancellationTokenSource.CreateLinkedTokenSource(wake, cancellationToken);
-            await signal.WaitAsync(timeout, time, end.Token);
+            return;
         }
+
+        var started = time.GetTimestamp();
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(wake, cancellationToken);
+        var isSignaled = await signal.WaitAsync(timeout, time, end.Token);
+        if (isSignaled || !wake.IsCancellationRequested || Volatile.Read(ref _urgentWakes) != urgentWakes)
+        {
+            return;
+        }
+
+        var pause = ResumePauses[Interlocked.Increment(ref _pauses) % ResumePauses.Length];
+        var left = timeout == Timeout.InfiniteTimeSpan ? pause : timeout - time.GetElapsedTime(started);
+        await signal.WaitAsync(TimeSpan.FromTicks(Math.Clamp(left.Ticks, 0, pause.Ticks)), time, cancellationToken);
     }
 
     private TimeSpan GetAge(ref long timestamp) => time.GetElapsedTime(Volatile.Read(ref timestamp));

@@ -29,6 +29,44 @@ public sealed class RestTests
         });
 
     [Fact]
+    public void A_request_ends_the_rest_at_once_but_runs_before_the_resting_jobs() =>
+        Run(Create(intervalSeconds: 12), async () =>
+        {
+            await SleepAsync(15);
+            Rest.WakeForWork();
+            Rest.IsResting.ShouldBeFalse();
+            await SleepAsync(1);
+            _steps.ShouldBe([0, 15.25]);
+        });
+
+    [Fact]
+    public void Any_number_of_waits_end_at_different_times_within_a_round_of_polls() =>
+        Run(Create(intervalSeconds: 50), async () =>
+        {
+            await SleepAsync(15);
+            var waits = Enumerable.Range(0, 30).Select(_ => MeasureWaitAsync(Timeout.InfiniteTimeSpan)).ToList();
+            Rest.WakeForWork();
+            var ends = new HashSet<double>();
+            foreach (var wait in waits)
+            {
+                ends.Add(await wait);
+            }
+
+            (ends.Count, ends.Min(), ends.Max()).ShouldBe((12, 15.2, 15.75));
+        });
+
+    [Fact]
+    public void A_request_does_not_postpone_a_heartbeat_that_is_almost_due() =>
+        Run(Create(intervalSeconds: 50), async () =>
+        {
+            await SleepAsync(15);
+            var wait = MeasureWaitAsync(Seconds(9.125));
+            await SleepAsync(9);
+            Rest.WakeForWork();
+            (await wait).ShouldBe(24.125);
+        });
+
+    [Fact]
     public void A_job_that_has_not_opted_in_keeps_its_interval() =>
         Run(Create(intervalSeconds: 11) with { MayRest = false }, async () =>
         {
@@ -102,7 +140,7 @@ public sealed class RestTests
             (Rest.IsCalm, Rest.IsResting).ShouldBe((true, false));
             await SleepAsync(10);
             Rest.IsResting.ShouldBeTrue();
-            _steps.ShouldBe([0, 15]);
+            _steps.ShouldBe([0, 15.25]);
         });
 
     [Fact]
@@ -127,6 +165,12 @@ public sealed class RestTests
     private static TimeSpan Seconds(double seconds) => TimeSpan.FromSeconds(seconds);
 
     private Task SleepAsync(double seconds) => _scheduler.SleepAsync(Seconds(seconds));
+
+    private async Task<double> MeasureWaitAsync(TimeSpan timeout)
+    {
+        await Rest.WaitWhileRestingAsync(new WorkSignal(), timeout, CancellationToken.None);
+        return _scheduler.Now.TotalSeconds;
+    }
 
     private Job Create(double intervalSeconds, Func<bool>? hasMore = null)
     {

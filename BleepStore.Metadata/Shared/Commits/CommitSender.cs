@@ -34,7 +34,7 @@ internal sealed class CommitSender(
         );
         if (RowKeys.ExceedHeartbeat(commit.Changes))
         {
-            rest?.Wake();
+            rest?.WakeForWork();
         }
 
         for (var isUnknown = false; ; )

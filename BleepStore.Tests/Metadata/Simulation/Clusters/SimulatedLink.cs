@@ -77,7 +77,7 @@ internal sealed class SimulatedLink(ClusterSimulation run, SimulatedNode owner, 
         CancellationToken cancellationToken
     )
     {
-        owner.Rest.Wake();
+        owner.Rest.WakeForWork();
         var (peer, closed) = (_peer ?? throw Unavailable(), _closed.Token);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(closed, cancellationToken);
         try

@@ -83,9 +83,9 @@ internal sealed class SimulatedNode
         Requests.Add(started);
         Clock.Wake(TimeSpan.Zero, () => _run.Dice.Start(async () =>
             {
-                Rest.Wake();
+                Rest.WakeForWork();
                 await SimulationRun.IgnoreFailureAsync(request);
-                Rest.Wake();
+                Rest.WakeForWork();
                 Requests.Remove(started);
             }));
     }
