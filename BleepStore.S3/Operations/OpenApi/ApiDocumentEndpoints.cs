@@ -23,6 +23,7 @@ internal sealed class ApiDocumentEndpoints(OpenApiDocument document)
 
     // Anyone can request these files, and the largest exceeds 1 MiB, so all requests share one decompressed copy.
     private static readonly ConditionalWeakTable<DocumentationFile, byte[]> Decompressed = [];
+    private static readonly Lock Decompressing = new();
 
     private const string ContentSecurityPolicy =
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'none'; "
@@ -69,7 +70,11 @@ internal sealed class ApiDocumentEndpoints(OpenApiDocument document)
         }
         else
         {
-            bytes = Decompressed.GetValue(file, static key => Decompress(key.Compressed));
+            // The table alone would let each of the first concurrent requests make a copy.
+            lock (Decompressing)
+            {
+                bytes = Decompressed.GetValue(file, static key => Decompress(key.Compressed));
+            }
         }
 
         context.Response.ContentLength = bytes.Length;
