@@ -37,7 +37,9 @@ public sealed class ClusterMembersTests(TestServerFixture upstream) : IAsyncLife
     }
 
     [Theory]
+    [Part(Parts.LongClusters)]
     [InlineData(true)]
+    [InlineData(false)]
     public async Task Converted_single_node_survives_loss_of_the_original_node(bool hasOwnEtcd)
     {
         ThreeNodeCluster.RequireEtcd();
@@ -79,12 +81,6 @@ public sealed class ClusterMembersTests(TestServerFixture upstream) : IAsyncLife
         await crowd.VerifyAsync(Token);
         await crowd.VerifyListingsAsync(TestContext.Current.TestOutputHelper!, Token);
     }
-
-    [Theory]
-    [Part(Parts.LongClusters)]
-    [InlineData(false)]
-    public Task Converted_single_node_also_survives_with_an_external_etcd(bool hasOwnEtcd) =>
-        Converted_single_node_survives_loss_of_the_original_node(hasOwnEtcd);
 
     [Fact]
     public async Task An_added_node_counts_toward_the_quorum_with_an_external_storage_backend()

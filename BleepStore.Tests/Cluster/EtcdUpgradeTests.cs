@@ -7,7 +7,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Cluster;
 
 /// <summary>Runs the upgrade in docs/reference/engines.md#etcd, from Debian 12's etcd 3.4 to the fixed version on the PATH.</summary>
-[Part(Parts.Cluster)]
+[Part(Parts.LongClusters)]
 public sealed class EtcdUpgradeTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -34,7 +34,7 @@ public sealed class RebuildFromEventsTests : IDisposable
     }
 
     [Fact]
-    [Part(Parts.Cluster)]
+    [Part(Parts.LongClusters)]
     public async Task A_consumer_rebuilds_the_buckets_of_a_cluster()
     {
         await using var cluster = new InProcessCluster(3);
