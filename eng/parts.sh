@@ -87,23 +87,25 @@ run_each() {
 
 # run_parts PARTS ARGUMENT...
 # The cluster part mostly waits for elections and leases, so it runs beside the parts that start no cluster and inject no faults.
+# Those that leave a processor idle go first, so that it fills their gaps.
 run_parts() {
-    local part cluster='' beside='' after=''
+    local part cluster='' busy='' waiting='' after=''
     for part in $1; do
         case $part in
             cluster) cluster=$part ;;
-            core | slow | services | processes | clients) beside+=" $part" ;;
+            core | slow) busy+=" $part" ;;
+            services | processes | clients) waiting+=" $part" ;;
             *) after+=" $part" ;;
         esac
     done
     shift
-    if [[ -n $cluster && -n $beside ]]; then
+    if [[ -n $cluster && -n $busy$waiting ]]; then
         echo "Testing cluster beside other parts. Its output follows theirs."
         # Unlike a background job, both sides of a pipeline receive Ctrl-C.
-        (trap 'exit 130' INT; run_part cluster "$@" > "$work/beside") | (trap 'exit 130' INT; run_each "$beside" "$@")
+        (trap 'exit 130' INT; run_part cluster "$@" > "$work/beside") | (trap 'exit 130' INT; run_each "$waiting $busy" "$@")
         cat "$work/beside"
     else
-        run_each "$cluster $beside" "$@"
+        run_each "$cluster $busy $waiting" "$@"
     fi
     run_each "$after" "$@"
 }
