@@ -6,7 +6,7 @@
 #   ./test.sh --release                 Run every part of the release checks that has not yet passed on these sources.
 #   ./test.sh --part cluster            Run only this part. The option can be repeated, and combined with --release.
 #   ./test.sh --release --list          Print the parts of a run instead of running it.
-#   ./test.sh -class '*.ClientTests'    Pass arguments to the xunit runner (-? lists them). They select from --full and the matrix.
+#   ./test.sh -class '*.ClientTests'    Pass arguments to the xunit runner (-? lists them). They select from --full, lengthy and matrix.
 #   ./test.sh --repeat 20 ...           Build once, run the tests 20 times, and stop at the first failure.
 #   ./test.sh --coverage ...            Also list the guards that none of the selected tests made fire. Builds in Debug.
 # Environment variables:

@@ -9,6 +9,7 @@ namespace BleepStore.Tests.AppHost;
 public sealed class AppHostProcessTests
 {
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task The_users_own_secret_reaches_the_server_and_SIGKILL_leaves_nothing_running()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "Requires Linux to find leftover processes in /proc.");
@@ -85,6 +86,7 @@ public sealed class AppHostProcessTests
     }
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task The_summary_has_the_real_address_and_no_keys_if_a_secret_file_replaces_the_default()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "Requires a second loopback address, and /proc.");

@@ -31,6 +31,7 @@ public sealed class AzureEnvironmentTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task Two_servers_with_the_published_environment_share_a_store_that_outlives_their_disks()
     {
         await using var identity = await IdentityServer.StartAsync();

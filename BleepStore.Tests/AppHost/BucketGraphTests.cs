@@ -15,6 +15,7 @@ public sealed class BucketGraphTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task Buckets_get_their_settings_seed_data_and_limited_keys()
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(Token);

@@ -19,6 +19,7 @@ namespace BleepStore.Tests.AppHost;
 public sealed class ConnectedGraphTests
 {
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task A_project_copies_between_buckets_over_https_and_is_notified()
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);

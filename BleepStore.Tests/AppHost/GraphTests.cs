@@ -7,6 +7,7 @@ namespace BleepStore.Tests.AppHost;
 public sealed class GraphTests
 {
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task The_default_profile_uses_the_given_credentials_and_data_directory()
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
@@ -38,6 +39,7 @@ public sealed class GraphTests
     }
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task A_stop_cancels_a_restart_of_the_main_server_as_it_does_in_a_group()
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);

@@ -18,6 +18,7 @@ public sealed class GroupCommandTests
     private static readonly string Stop = KnownResourceCommands.StopCommand;
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task The_stateless_group_discards_its_database_and_storage_together_while_another_group_cannot_start()
     {
         if (!Directory.Exists("/usr/lib/postgresql"))

@@ -13,6 +13,7 @@ namespace BleepStore.Tests.AppHost;
 public sealed class PhotosExampleTests
 {
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task A_project_that_refers_to_a_bucket_uses_it_without_any_setting()
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);

@@ -11,6 +11,7 @@ public sealed class ClusterRecoveryTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
+    [Part(Parts.LongClusters)]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_cluster_recovers_from_one_surviving_node(bool isLogLost)

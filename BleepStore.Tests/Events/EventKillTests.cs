@@ -29,6 +29,7 @@ public sealed class EventKillTests(ITestOutputHelper output)
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
+    [Part(Parts.Lengthy)]
     [InlineData("redis")]
     [InlineData("webhook")]
     public async Task Killed_servers_and_brokers_cause_no_lost_or_spurious_events(string kind)

@@ -20,6 +20,7 @@ public sealed class RabbitMqSinkTests(SharedBrokers brokers) : EventSinkContract
         new Dictionary<string, string> { ["url"] = $"amqp://ann:{password}@127.0.0.1:{port}/store" };
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task An_unroutable_event_is_rejected_if_the_sink_has_no_queue()
     {
         var broker = await GetBrokerAsync();

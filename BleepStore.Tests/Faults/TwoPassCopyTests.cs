@@ -33,6 +33,7 @@ public sealed class TwoPassCopyTests : IDisposable
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
+    [Part(Parts.Lengthy)]
     [InlineData("one disk", Ending.Stopped)]
     [InlineData("one disk", Ending.Killed)]
     [InlineData("one disk", Ending.StoppedByRelease040)]

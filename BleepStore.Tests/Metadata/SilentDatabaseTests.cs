@@ -20,6 +20,7 @@ public sealed class SilentDatabaseTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task Requests_fail_while_the_network_is_silent_and_succeed_on_new_connections()
     {
         var postgres = await SharedServers.GetPostgresAsync();

@@ -21,7 +21,7 @@ public sealed class WriteSpreadingTests : StoreTest<MemoryEngine>
     private readonly ConcurrentQueue<ItemWrite[]> _commits = new();
 
     [Theory]
-    [Part(Parts.Slow)]
+    [Part(Parts.Lengthy)]
     [InlineData(1)]
     [InlineData(8)]
     public async Task No_DynamoDB_item_or_partition_is_hot(int connections)

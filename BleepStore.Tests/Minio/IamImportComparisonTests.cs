@@ -37,7 +37,7 @@ public sealed class IamImportComparisonTests
     };
 
     [Fact]
-    [Part(Parts.Clients)]
+    [Part(Parts.Lengthy)]
     public Task Imported_keys_have_the_same_permissions_as_on_minio() => CompareAsync(2025, async (_, mc, server) =>
         {
             await mc.RunAsync("admin cluster iam export s --output export.zip");

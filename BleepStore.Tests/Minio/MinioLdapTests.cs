@@ -16,6 +16,7 @@ public sealed class MinioLdapTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task Imported_users_and_keys_have_the_same_permissions_as_on_minio()
     {
         await using var ldap = await OpenLdapServer.StartAsync();

@@ -21,6 +21,7 @@ internal sealed class LongDeadlinesAttribute : BeforeAfterTestAttribute
         Parts.Services,
         Parts.Clients,
         Parts.Smoke,
+        Parts.Lengthy,
         Parts.Matrix,
         Parts.Integrations,
     ];

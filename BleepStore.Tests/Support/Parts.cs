@@ -11,6 +11,7 @@ internal enum Parts
     Cluster,
     Faults,
     Smoke,
+    Lengthy,
     Matrix,
     Integrations,
     Packages,

@@ -64,7 +64,7 @@ public sealed class TestSelectionTests
             || type.Name.EndsWith("RowStoreTests", StringComparison.Ordinal)
         );
 
-        required.SelectMany(PartsOf).Distinct().ShouldAllBe(part => part < Parts.Matrix || part == Parts.Upgrades);
+        required.SelectMany(PartsOf).Distinct().ShouldAllBe(part => part < Parts.Lengthy || part == Parts.Upgrades);
     }
 
     [Theory]

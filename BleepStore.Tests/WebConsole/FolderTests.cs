@@ -9,6 +9,7 @@ namespace BleepStore.Tests.WebConsole;
 public sealed class FolderTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task A_large_folder_is_paged_and_searchable()
     {
         await Parallel.ForEachAsync(Enumerable.Range(0, 1100), Token, async (i, _) =>

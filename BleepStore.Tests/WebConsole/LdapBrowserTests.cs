@@ -9,6 +9,7 @@ namespace BleepStore.Tests.WebConsole;
 public sealed class LdapBrowserTests(ConsoleFixture fixture) : ConsoleTest(fixture)
 {
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task An_administrator_attaches_a_policy_and_a_member_signs_in_and_creates_a_key()
     {
         await using var ldap = await OpenLdapServer.StartAsync();

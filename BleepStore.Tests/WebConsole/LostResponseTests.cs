@@ -25,6 +25,7 @@ public sealed class LostResponseTests(ConsoleFixture fixture) : ConsoleTest(fixt
     private ILocator Tray => Page.GetByLabel("Progress");
 
     [Theory]
+    [Part(Parts.Lengthy)]
     [InlineData("rename", "to/a.txt", 2)]
     [InlineData("delete", null, 2)]
     [InlineData("upload", "from/a.txt new.txt", 2)]

@@ -42,6 +42,7 @@ public sealed class OidcBrowserTests(ConsoleFixture fixture) : ConsoleTest(fixtu
     }
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task A_public_client_explains_failures_then_signs_in_to_the_requested_page_and_out()
     {
         await using var server = await StartServerAsync("public", secret: "");

@@ -23,6 +23,7 @@ public sealed class TabTests(ConsoleFixture fixture) : ConsoleTest(fixture)
     private string Folder => $"#/buckets/{Bucket}/objects/";
 
     [Theory]
+    [Part(Parts.Lengthy)]
     [InlineData("127.0.0.1", true)]
     [InlineData(ConsoleFixture.InsecureHost, false)]
     public async Task A_new_tab_gets_only_the_temporary_session_and_signing_out_ends_all_tabs(
@@ -156,6 +157,7 @@ public sealed class TabTests(ConsoleFixture fixture) : ConsoleTest(fixture)
     }
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task An_expired_session_is_not_passed_on_and_one_prompt_renews_it_for_every_tab()
     {
         await SignInForTenMinutesAsync();

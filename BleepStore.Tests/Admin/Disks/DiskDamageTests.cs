@@ -14,6 +14,7 @@ public sealed class DiskDamageTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task A_deep_check_finds_damaged_metadata_snapshots_and_a_running_server_replaces_them()
     {
         await using var store = new PoolDeployment(disks: 2, "1+1");

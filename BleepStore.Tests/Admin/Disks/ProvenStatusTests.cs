@@ -143,7 +143,7 @@ public sealed class ProvenStatusTests
     }
 
     [Fact]
-    [Part(Parts.Slow)]
+    [Part(Parts.Lengthy)]
     public async Task A_wait_for_a_rebuild_fails_while_objects_have_shards_on_another_offline_disk()
     {
         await using var store = new PoolDeployment(disks: 4, "2+2");

@@ -75,7 +75,7 @@ public sealed class SeveralServersStatusTests
     }
 
     [Fact]
-    [Part(Parts.Services)]
+    [Part(Parts.Lengthy)]
     public async Task Stateless_servers_share_their_findings_and_show_what_is_unknown()
     {
         using var directory = new TemporaryDirectory();

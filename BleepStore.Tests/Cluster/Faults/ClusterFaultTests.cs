@@ -19,6 +19,7 @@ public sealed class ClusterFaultTests
     };
 
     [Fact]
+    [Part(Parts.LongClusterFaults)]
     public async Task Random_faults_lose_no_data_and_cause_no_stale_reads() =>
         (await RunAsync(Seed, seconds: 30, firstOutage: 0)).ShouldNotContain(
             " 0 rejoins",

@@ -13,6 +13,7 @@ public sealed class LargeSyncTests(ITestOutputHelper output)
     private const int Seed = 7;
 
     [Fact]
+    [Part(Parts.Lengthy)]
     [Trait("Length", "long with BLEEPSTORE_LONG=1")]
     public async Task A_tree_that_the_AWS_CLI_syncs_up_and_down_comes_back_byte_for_byte()
     {

@@ -24,7 +24,7 @@ public sealed class BrokerRotationTests
     }
 
     [Fact]
-    [Part(Parts.Services)]
+    [Part(Parts.Lengthy)]
     public async Task RabbitMQ_gets_a_new_password()
     {
         await using var rabbit = await RabbitMqBroker.StartAsync(Token);

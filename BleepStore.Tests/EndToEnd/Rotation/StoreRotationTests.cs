@@ -111,7 +111,7 @@ public sealed class StoreRotationTests
     }
 
     [Theory]
-    [Part(Parts.Slow)]
+    [Part(Parts.Lengthy)]
     [InlineData("storage")]
     [InlineData("storage.tiers.0")]
     public async Task An_S3_provider_gets_a_new_key_whose_two_files_change_one_after_the_other(string section)

@@ -24,6 +24,7 @@ public sealed class TierProviderTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task MinIO_serves_as_the_tier_of_a_pool()
     {
         var node = CreateNode("node");

@@ -16,6 +16,7 @@ public sealed class SharedKillTests(ITestOutputHelper output)
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task Killed_servers_and_databases_lose_nothing_that_was_acknowledged()
     {
         await using var database = await PostgresServer.StartAsync(isDurable: true, Token);

@@ -16,6 +16,7 @@ public sealed class VersionKillTests(ITestOutputHelper output)
     private static readonly string[] Points = ["commit.before", "commit.after", "collect.deleted"];
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task A_killed_server_keeps_every_acknowledged_version_and_no_deleted_one()
     {
         var token = TestContext.Current.CancellationToken;

@@ -12,7 +12,7 @@ public sealed class LifetimeTests(ITestOutputHelper output)
     public Task A_store_keeps_its_promises_for_a_lifetime() => RunAsync([LifetimePlan.Draw(1)], postgres: null);
 
     [Fact]
-    [Part(Parts.Slow)]
+    [Part(Parts.Lengthy)]
     public Task A_pool_outlives_a_drive_that_dies_while_mounted() =>
         RunAsync(
             [

@@ -11,6 +11,7 @@ public sealed class OperatorFaultTests(ITestOutputHelper output)
     private const int Seed = 3;
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public Task The_node_survives_the_drive_losses_that_its_status_claims_after_each_operator_action() =>
         RunAsync(Seed, seconds: 0);
 

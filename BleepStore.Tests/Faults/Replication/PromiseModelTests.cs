@@ -12,7 +12,7 @@ namespace BleepStore.Tests.Faults.Replication;
 public sealed class PromiseModelTests(ITestOutputHelper output)
 {
     [Theory]
-    [Part(Parts.Slow)]
+    [Part(Parts.Lengthy)]
     [InlineData(RemoteTarget.AutoProtocol, true)]
     [InlineData(RemoteTarget.S3Protocol, true)]
     [InlineData(RemoteTarget.S3Protocol, false)]

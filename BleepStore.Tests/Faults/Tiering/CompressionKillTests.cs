@@ -5,6 +5,7 @@ namespace BleepStore.Tests.Faults.Tiering;
 public sealed class CompressionKillTests
 {
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task Kills_a_lost_metadata_drive_a_replaced_disk_and_a_restore_lose_nothing()
     {
         await using var journey = new CompressionJourney(executable: null);

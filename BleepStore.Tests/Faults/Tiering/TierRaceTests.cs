@@ -48,6 +48,7 @@ public sealed class TierRaceTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _site.DisposeAsync();
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public Task Every_version_survives_and_the_tiers_end_empty() =>
         RunAsync(RunLength.Of(1, 1, "BLEEPSTORE_SEED"), rounds: 1);
 

@@ -133,6 +133,7 @@ public sealed class LiveCheckTests : IDisposable
     }
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task In_flight_writes_and_deletes_produce_no_findings()
     {
         await using (var earlier = await StartAsync())

@@ -51,6 +51,7 @@ public sealed class PostgresMistakeTests
     }
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task A_database_that_rejects_writes_degrades_health()
     {
         await using var postgres = await PostgresServer.StartAsync(isDurable: false, Token);

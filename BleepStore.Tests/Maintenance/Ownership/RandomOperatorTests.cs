@@ -34,6 +34,7 @@ public sealed class RandomOperatorTests(ITestOutputHelper output) : IAsyncLifeti
     }
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task No_sequence_of_undone_mistakes_loses_an_acknowledged_object()
     {
         var seed = Seeds.Of("BLEEPSTORE_SEED", usual: 24);

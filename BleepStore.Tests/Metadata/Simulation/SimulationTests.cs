@@ -9,7 +9,7 @@ public sealed class SimulationTests
     private const int DefaultRuns = 40;
 
     [Fact]
-    [Part(Parts.Slow)]
+    [Part(Parts.Lengthy)]
     [Trait("Length", "long with BLEEPSTORE_LONG=1")]
     public async Task Random_runs_keep_every_guarantee()
     {

@@ -21,6 +21,7 @@ public sealed class MinioDifferentialTests(ITestOutputHelper output)
     private int _dropped;
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task MinIO_mode_differs_from_MinIO_only_as_the_manual_lists()
     {
         var seed = Seeds.Of("BLEEPSTORE_MINIO_SEED", UsualSeed);

@@ -220,7 +220,7 @@ public sealed class RestartOracleTests : IAsyncDisposable
     }
 
     [Fact]
-    [Part(Parts.Services)]
+    [Part(Parts.Lengthy)]
     public async Task Predicts_that_a_restart_cures_a_revoked_database_login()
     {
         await using var postgres = await PostgresServer.StartAsync(isDurable: false, Token);

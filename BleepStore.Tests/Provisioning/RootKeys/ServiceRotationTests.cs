@@ -160,7 +160,7 @@ public sealed class ServiceRotationTests : IDisposable
         KillAsync(command, "published", "switched", "rewrapped", "store-key", "finished");
 
     [Fact]
-    [Part(Parts.Services)]
+    [Part(Parts.Lengthy)]
     public Task A_server_that_is_killed_after_the_switch_finishes_the_conversion_without_its_key_file() =>
         KillAsync("protect", "switched");
 

@@ -23,6 +23,7 @@ public sealed class StatefulFuzzTests(ITestOutputHelper output)
     public Task Random_requests_match_the_model_in_memory() => RunAsync(TestEngines.Memory, 0);
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public Task Random_requests_match_the_model_on_disk() => RunAsync(TestEngines.Durable, 1);
 
     private async Task RunAsync(TestEngines engines, int seedOffset)

@@ -38,6 +38,7 @@ public sealed class CodeMutationTests(ITestOutputHelper output)
         );
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public Task Every_mutant_of_the_signer_core_is_detected() =>
         NoticeAsync(
             ["Authentication.Signatures.SignatureV4.Matches"],

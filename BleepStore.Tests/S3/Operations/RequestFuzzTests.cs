@@ -179,6 +179,7 @@ public sealed class RequestFuzzTests(ITestOutputHelper output)
     ];
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task Nothing_that_is_sent_makes_the_server_fail()
     {
         var seed = Seeds.Of("BLEEPSTORE_FUZZ_SEED", 20261126);

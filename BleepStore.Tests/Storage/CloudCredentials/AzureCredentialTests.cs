@@ -36,7 +36,7 @@ public sealed class AzureCredentialTests : IAsyncLifetime
     }
 
     [Fact]
-    [Part(Parts.Services)]
+    [Part(Parts.Lengthy)]
     [RealDeadlines]
     public async Task Blob_Storage_and_PostgreSQL_renew_a_managed_identity_and_survive_an_outage()
     {

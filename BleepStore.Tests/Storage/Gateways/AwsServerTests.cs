@@ -16,6 +16,7 @@ public sealed class AwsServerTests(TestServerFixture upstream) : IClassFixture<T
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task A_server_killed_in_uploads_keeps_what_it_acknowledged_and_its_next_start_sweeps_the_rest()
     {
         const string prefix = "killed/";
@@ -74,6 +75,7 @@ public sealed class AwsServerTests(TestServerFixture upstream) : IClassFixture<T
     }
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task Key_named_objects_are_readable_at_the_provider_and_crash_orphans_are_swept()
     {
         const string bucket = "named";

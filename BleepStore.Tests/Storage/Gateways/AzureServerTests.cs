@@ -5,6 +5,7 @@ namespace BleepStore.Tests.Storage.Gateways;
 public sealed class AzureServerTests(Azurite azurite) : IClassFixture<Azurite>
 {
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task A_server_stores_object_data_in_Azure()
     {
         azurite.Require();

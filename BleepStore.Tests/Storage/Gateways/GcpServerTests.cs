@@ -11,6 +11,7 @@ public sealed class GcpServerTests(GcsFixture google) : IClassFixture<GcsFixture
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task A_server_stores_object_data_in_GCS_with_a_service_account_key()
     {
         using var directory = new TemporaryDirectory();

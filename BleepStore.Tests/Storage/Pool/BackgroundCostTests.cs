@@ -30,6 +30,7 @@ public sealed class BackgroundCostTests(ITestOutputHelper output)
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task Background_work_costs_what_it_touches()
     {
         var objects = RunLength.Of(2000, release: 20_000, "BLEEPSTORE_TEST_INDEX_OBJECTS");

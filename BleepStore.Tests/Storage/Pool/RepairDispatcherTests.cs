@@ -24,7 +24,7 @@ public sealed class RepairDispatcherTests : PoolTest
 
     // Four nodes leave three receivers, so their busiest node has at least 40 of the 120 jobs.
     [Theory]
-    [Part(Parts.Slow)]
+    [Part(Parts.Lengthy)]
     [InlineData("abcd", 40, 60)]
     [InlineData("abcdefghijkl", 11, 20)]
     public async Task The_lost_shards_are_rebuilt_by_all_remaining_nodes(string nodes, int minBusiest, int maxBusiest)

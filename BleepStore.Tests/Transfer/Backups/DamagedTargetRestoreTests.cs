@@ -39,6 +39,7 @@ public sealed class DamagedTargetRestoreTests : BackupTest
     }
 
     [Theory]
+    [Part(Parts.Lengthy)]
     [InlineData(true)]
     [InlineData(false)]
     public async Task Damage_to_a_file_costs_only_what_depends_on_it_and_is_listed_exactly(bool isMirrored)

@@ -85,6 +85,7 @@ public sealed class PartialRestoreTests : IAsyncDisposable
     }
 
     [Theory]
+    [Part(Parts.Lengthy)]
     [InlineData("group")]
     [InlineData("user")]
     [InlineData("key")]

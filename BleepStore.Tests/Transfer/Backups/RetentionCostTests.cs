@@ -76,7 +76,7 @@ public sealed class RetentionCostTests : BackupTest
     }
 
     [Theory]
-    [Part(Parts.Slow)]
+    [Part(Parts.Lengthy)]
     [InlineData(1)]
     [InlineData(2)]
     public async Task Kept_snapshots_survive_interruptions_and_damaged_or_outdated_derived_files(int seed)

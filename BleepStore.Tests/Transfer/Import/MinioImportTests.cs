@@ -86,6 +86,7 @@ public sealed class MinioImportTests
     }
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task An_import_that_is_killed_repeatedly_ends_with_an_exact_copy()
     {
         await using var minio = await MinioServer.StartAsync();

@@ -10,6 +10,7 @@ public sealed class LinkedCopyMigrationTests : MigrationTest
     private const string Message = "more than the 14 parts that this metadata engine allows (1): \"bucket/copy\"";
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task A_restore_joins_the_copy_that_does_not_fit_and_an_import_names_it()
     {
         TestLinks.RequireHardLinks();

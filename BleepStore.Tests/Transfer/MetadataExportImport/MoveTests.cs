@@ -18,7 +18,7 @@ public sealed class MoveTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
-    [Part(Parts.Services)]
+    [Part(Parts.Lengthy)]
     [InlineData("local")]
     [InlineData("postgres")]
     public async Task A_store_is_unchanged_after_its_metadata_moves_to_another_engine(string engine)

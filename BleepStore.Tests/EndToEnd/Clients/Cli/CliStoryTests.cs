@@ -26,6 +26,7 @@ public sealed class CliStoryTests(CliServer fixture) : IClassFixture<CliServer>
         s_stories.Value.SelectMany(story => story.Steps).OfType<CliCommand>();
 
     [Theory]
+    [Part(Parts.Lengthy)]
     [MemberData(nameof(Areas))]
     public async Task The_AWS_CLI_sees_what_AWS_documents(string area)
     {

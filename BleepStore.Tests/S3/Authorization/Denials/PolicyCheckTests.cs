@@ -34,7 +34,7 @@ public sealed class PolicyCheckTests(ITestOutputHelper output)
     ];
 
     [Fact]
-    [Part(Parts.Slow)]
+    [Part(Parts.Lengthy)]
     public async Task The_check_agrees_with_real_requests_on_the_result_and_the_cause()
     {
         var seed = Seeds.Of("BLEEPSTORE_POLICY_SEED", 20261230);

@@ -18,6 +18,7 @@ public sealed class SharedHistoryTests(ITestOutputHelper output)
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Part(Parts.Lengthy)]
     [RealDeadlines]
     public async Task Writes_to_hot_keys_stay_linearizable_through_pauses_kills_and_bucket_changes()
     {

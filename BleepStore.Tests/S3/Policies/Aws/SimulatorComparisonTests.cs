@@ -155,6 +155,7 @@ public sealed class SimulatorComparisonTests
     ];
 
     [Fact]
+    [Part(Parts.Lengthy)]
     public async Task Random_policies_get_the_same_decisions()
     {
         var seed = Seeds.Of("BLEEPSTORE_POLICY_SEED", 20270104);
