@@ -29,7 +29,7 @@ public sealed class TestSelectionTests
     [InlineData(typeof(LocalVersionTests), "core")]
     [InlineData(typeof(KillTests), "smoke")]
     [InlineData(typeof(PostgresRowStoreTests), "smoke")]
-    [InlineData(typeof(GraphTests), "processes")]
+    [InlineData(typeof(GroupCommandTests), "processes lengthy")]
     [InlineData(typeof(TwoServersRaceTests), "services")]
     [InlineData(typeof(DynamoVersionTests), "matrix")]
     [InlineData(typeof(ClientTests), "core clients matrix")]
