@@ -34,7 +34,6 @@ public sealed class SmallHeapTests(ITestOutputHelper output)
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    [Part(Parts.Lengthy)]
     public async Task One_account_is_served_while_another_sends_the_largest_requests()
     {
         await using var server = await ServerProcess.StartAsync(
@@ -84,7 +83,6 @@ public sealed class SmallHeapTests(ITestOutputHelper output)
     }
 
     [Fact]
-    [Part(Parts.Lengthy)]
     public async Task A_pool_stays_within_512_MiB_during_500_slow_uploads()
     {
         const long LimitBytes = 512 << 20;

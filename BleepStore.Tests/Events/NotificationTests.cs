@@ -245,7 +245,7 @@ public sealed class NotificationTests : IAsyncLifetime
     }
 
     [Fact]
-    [Part(Parts.Lengthy)]
+    [Part(Parts.Slow)]
     public async Task Changes_whose_events_cannot_be_queued_are_rejected_and_reads_continue()
     {
         await _bucket.PutAsync("a", "text");

@@ -20,7 +20,6 @@ public sealed class MetadataModelTest
     private const int Steps = 400;
 
     [Theory]
-    [Part(Parts.Lengthy)]
     [InlineData("sqlite")]
     [InlineData("local")]
     public async Task Random_commands_have_the_same_effect_on_an_engine_as_on_the_model(string engine)

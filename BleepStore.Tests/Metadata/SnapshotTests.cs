@@ -36,7 +36,6 @@ public abstract class SnapshotContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    [Part(Parts.Lengthy)]
     public async Task A_snapshot_taken_during_concurrent_writes_is_consistent()
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(Cancellation);

@@ -25,7 +25,6 @@ public sealed class RetentionTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Theory]
-    [Part(Parts.Lengthy)]
     [InlineData("GOVERNANCE", "2050-01-02", "This shortens the retention", "Bypass")]
     [InlineData("", null, "This removes the retention", "Bypass")]
     [InlineData("COMPLIANCE", null, "This changes the mode", "Apply")]

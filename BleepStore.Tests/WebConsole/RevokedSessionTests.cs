@@ -13,7 +13,6 @@ public sealed class RevokedSessionTests(ConsoleFixture fixture) : ConsoleTest(fi
     private (string AccessKey, string Secret) _key;
 
     [Theory]
-    [Part(Parts.Lengthy)]
     [InlineData("deactivated", true)]
     [InlineData("deactivated", false)]
     [InlineData("removed", false)]

@@ -18,7 +18,7 @@ public sealed class UnloggedChangeTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
-    [Part(Parts.Lengthy)]
+    [Part(Parts.Slow)]
     [InlineData("sqlite", false)]
     [InlineData("local", true)]
     public async Task On_full_disks_only_removals_commit_and_a_restore_reports_them(string engine, bool isCleanStop)

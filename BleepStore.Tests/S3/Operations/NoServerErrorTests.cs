@@ -139,7 +139,6 @@ public abstract class NoServerErrorTests(ApiHost fixture)
     ];
 
     [Fact]
-    [Part(Parts.Lengthy)]
     public async Task No_random_request_makes_the_server_fail()
     {
         var seed = Seeds.Of("BLEEPSTORE_SEED", 20261126);

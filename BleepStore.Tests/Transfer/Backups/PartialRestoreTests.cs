@@ -85,7 +85,6 @@ public sealed class PartialRestoreTests : IAsyncDisposable
     }
 
     [Theory]
-    [Part(Parts.Lengthy)]
     [InlineData("group")]
     [InlineData("user")]
     [InlineData("key")]
