@@ -10,7 +10,14 @@ namespace BleepStore.Transfer.Import;
 /// Asks a source, with a few anonymous requests, whether its public policy and ACLs have an effect, and removes those that have none. No
 /// setting of a bucket shows AWS's Block Public Access for an account, or that a server only stores ACLs. Thread-safe.
 /// </summary>
-internal sealed class AnonymousProbe(ImportRun run, BucketMapping mapping, RemoteBucket source, RemoteSettings settings)
+/// <param name="targetServesKms">True if the target serves public SSE-KMS objects to anonymous clients, as only MinIO mode does.</param>
+internal sealed class AnonymousProbe(
+    ImportRun run,
+    BucketMapping mapping,
+    RemoteBucket source,
+    RemoteSettings settings,
+    bool targetServesKms
+)
 {
     private const int MaxPrefixes = 4;
     private const int MaxAttempts = 3;
@@ -169,7 +176,7 @@ internal sealed class AnonymousProbe(ImportRun run, BucketMapping mapping, Remot
             var kind = (attempt, listed.IsLatest, usesKms);
             if (!_aclAnswers.TryGetValue(kind, out var answer))
             {
-                answer = AskAsync(usesKms ? GetWithKey(listed) : Head(listed), cancellationToken);
+                answer = AskAsync(usesKms && targetServesKms ? GetWithKey(listed) : Head(listed), cancellationToken);
                 _aclAnswers[kind] = answer;
             }
 

@@ -40,7 +40,7 @@ internal sealed class BucketComparison(
         var bucket = new TargetBucket(run.Target, mapping.Target);
         var server = await bucket.DescribeTargetAsync(cancellationToken);
         var settings = await RemoteSettings.ReadAsync(source, mapping.Target, server, cancellationToken);
-        var probe = new AnonymousProbe(run, mapping, source, settings);
+        var probe = new AnonymousProbe(run, mapping, source, settings, targetServesKms: server.IsMinioMode);
         await probe.AdjustSettingsAsync(cancellationToken);
         var review = ImportReview.Create(settings, bucket, server, run.Time.GetUtcNow());
         var comparison = new BucketComparison(run, source, target, settings, review, probe);

@@ -47,7 +47,7 @@ internal sealed class ImportStages(
     {
         await CheckPermissionsAsync(cancellationToken);
         ReportSettings();
-        var probe = new AnonymousProbe(run, mapping, source, settings);
+        var probe = new AnonymousProbe(run, mapping, source, settings, targetServesKms: server.IsMinioMode);
         await probe.AdjustSettingsAsync(cancellationToken);
         var early = SelectEarlySettings();
         var preview = await PreviewAsync(early.Keys, cancellationToken);

@@ -55,6 +55,24 @@ public sealed class PublishedKmsObjectTests(CopyFixture fixture) : IClassFixture
     }
 
     [Fact]
+    public async Task An_SSE_KMS_object_keeps_its_ACL_where_its_key_keeps_it_private()
+    {
+        var bucket = fixture.NewName();
+        var source = fixture.Source;
+        var target = fixture[Default];
+        var acl = ("x-amz-acl", "public-read");
+        await SendAsync(source, "PUT", $"/{bucket}");
+        await SendAsync(source, "PUT", $"/{bucket}/kms", "secret", acl, ("x-amz-server-side-encryption", "aws:kms"));
+
+        await ImportAsync(0, source, target, bucket);
+
+        var copied = await target.Client.GetObjectAclAsync(new() { BucketName = bucket, Key = "kms" }, Token);
+        copied.Grants.ShouldContain(grant => grant.Grantee.URI == "http://acs.amazonaws.com/groups/global/AllUsers");
+        using var response = await target.CreateHttpClient().GetAsync($"{bucket}/kms", Token);
+        response.IsSuccessStatusCode.ShouldBeFalse();
+    }
+
+    [Fact]
     public async Task A_restore_into_another_store_in_MinIO_mode_withholds_an_SSE_KMS_object_that_it_would_publish()
     {
         var bucket = fixture.NewName();
