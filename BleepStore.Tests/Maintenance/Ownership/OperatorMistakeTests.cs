@@ -2,6 +2,7 @@ using System.Net;
 using Amazon.S3;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Provisioning.Startup;
+using BleepStore.Provisioning.Store;
 using BleepStore.Storage;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Servers;
@@ -122,7 +123,10 @@ public sealed class OperatorMistakeTests : IAsyncLifetime
 
         await using var original = _store.At(isDatabaseOnly ? PathOf("moved") : _store.Home);
         await original.StartAsync();
-        (await original.GetHealthAsync()).ShouldBe("ok");
+
+        // Only stable inodes tell a renamed directory from a copy.
+        var looksCopied = isDatabaseOnly && DirectoryPlace.Of(original.Home).Inode is null;
+        (await original.GetHealthAsync()).ShouldBe(looksCopied ? "degraded" : "ok");
         await original.ShouldHaveAsync("key", Body);
     }
 
