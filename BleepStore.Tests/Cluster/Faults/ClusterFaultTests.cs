@@ -6,7 +6,7 @@ namespace BleepStore.Tests.Cluster.Faults;
 /// <summary>
 /// Runs <see cref="ClusterFaultRun"/> for a short while. docs/internals/fault-runs.md has the command for a run of any length.
 /// </summary>
-[Part(Parts.Cluster)]
+[Part(Parts.LongClusterFaults)]
 public sealed class ClusterFaultTests
 {
     internal const int Seed = 20261224;
@@ -19,7 +19,6 @@ public sealed class ClusterFaultTests
     };
 
     [Fact]
-    [Part(Parts.LongClusterFaults)]
     public async Task Random_faults_lose_no_data_and_cause_no_stale_reads() =>
         (await RunAsync(Seed, seconds: 30, firstOutage: 0)).ShouldNotContain(
             " 0 rejoins",
@@ -28,7 +27,6 @@ public sealed class ClusterFaultTests
         );
 
     [Fact]
-    [Part(Parts.LongClusterFaults)]
     public Task Five_minutes_of_random_faults_lose_no_data_and_cause_no_stale_reads() =>
         RunAsync(Seed + 1, seconds: 300, firstOutage: 1);
 
