@@ -65,7 +65,9 @@ await click('Actions for docs', 'Rename');
 await see('Rename docs', 'dialog');
 await page.keyboard.type('papers\n');
 await listed('docs', false);
-await click('Actions for package.json', 'Move to…', 'papers', 'Move here');
+await click('Actions for package.json', 'Move to…');
+await see('Move package.json', 'dialog');
+await click('papers', 'Move here');
 await listed('package.json', false);
 
 await click('Close', 'a.txt');
