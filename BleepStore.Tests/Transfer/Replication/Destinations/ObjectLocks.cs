@@ -6,7 +6,8 @@ namespace BleepStore.Tests.Transfer.Replication.Destinations;
 /// <summary>Changes the lock of a key's current version, at the source or the destination.</summary>
 internal static class ObjectLocks
 {
-    private static readonly DateTime Today = TimeProvider.System.GetUtcNow().UtcDateTime.Date;
+    // Days count from here, so that a lock of one day outlasts a test run that passes midnight.
+    private static readonly DateTime NextMidnight = TimeProvider.System.GetUtcNow().UtcDateTime.Date.AddDays(1);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -27,7 +28,7 @@ internal static class ObjectLocks
         {
             BucketName = bucket,
             Key = key,
-            Retention = new() { Mode = mode, RetainUntilDate = Today.AddDays(days) },
+            Retention = new() { Mode = mode, RetainUntilDate = NextMidnight.AddDays(days) },
         };
         return client.PutObjectRetentionAsync(request, Token);
     }
