@@ -46,7 +46,7 @@ public sealed class EtcdFailoverClientTests
     }
 
     [Fact]
-    public async Task A_new_member_is_used_and_the_remaining_members_keep_their_connections()
+    public async Task A_new_member_is_used_and_stays_in_use_when_the_list_changes_again()
     {
         await using var first = await EtcdServer.StartAsync();
         await using var added = await EtcdServer.StartAsync();
@@ -69,10 +69,26 @@ public sealed class EtcdFailoverClientTests
         );
 
         responses.Select(response => response?.Kvs[0].Value.ToStringUtf8()).ShouldBe(["added", null, "first"]);
-        own.Connections.ShouldBe(1);
         own.DropEverything();
         await Should.ThrowAsync<RowStoreException>(() => AskAsync(members));
         (await AskAsync(members)).ShouldBe("added");
+
+        endpoints = [own.Endpoint, removed, added.Endpoint];
+        (await AskAsync(members)).ShouldBe("added");
+    }
+
+    [Fact]
+    public void The_remaining_members_keep_their_channels()
+    {
+        var (kept, added) = (new Uri("http://127.0.0.1:1"), new Uri("http://127.0.0.1:2"));
+        var options = new EtcdOptions([]);
+        var before = new EtcdChannels([kept], options, previous: null, probe: null);
+
+        var after = new EtcdChannels([added, kept], options, before, probe: null);
+
+        using var keptChannel = before.Find(kept).ShouldNotBeNull();
+        using var addedChannel = after.Find(added).ShouldNotBeNull();
+        after.All.ShouldBe([addedChannel, keptChannel]);
     }
 
     [Fact]

@@ -38,9 +38,6 @@ internal sealed class SilentProxy : IAsyncDisposable
     /// <summary>The number of connections that have lost data.</summary>
     public int Losses => Volatile.Read(ref _losses);
 
-    /// <summary>The number of connections accepted so far.</summary>
-    public int Connections => _sockets.Count / 2;
-
     public void DropEverything() => Requests = Responses = static _ => 0;
 
     /// <summary>Passes the headers of HTTP/1.1 responses, and at most the first byte of a body.</summary>
