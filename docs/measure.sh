@@ -1,12 +1,11 @@
 #!/usr/bin/env bash
-# Builds the server like a release, and prints the measurements in docs/reference/performance.md. Takes two to three hours.
-#   docs/measure.sh                 Run all parts except keys.
+# Builds the server like a release, and prints the measurements in docs/reference/performance.md. Takes three to five hours.
+#   docs/measure.sh                 Run all parts.
 #   docs/measure.sh single cluster  Run some of them: single, cluster, uploads-single, uploads-pool, uploads-cluster, uploads-tls,
 #                                   cluster-default, photos, photos-default, download, download-default,
 #                                   jobs-single, jobs-pool, jobs-cluster, jobs-cluster-default,
 #                                   links-equal, links-slow, idle-single, idle-cluster,
-#                                   stateless, database-cluster, rebuild, tiering, compression.
-#   docs/measure.sh keys            Measure one node with 1, 10 and 100 million keys. Takes more than an hour.
+#                                   stateless, database-cluster, rebuild, keys, tiering, compression.
 # Requires Linux, an idle host, and 100 GB on a real disk in TMPDIR. Run ./test.sh --release once to install MinIO, Garage, s5cmd, etcd and PostgreSQL.
 # Environment variables:
 #   SERVER=FILE         Measure this bleepstore executable instead of building one.
@@ -25,7 +24,7 @@ trap 'rm -rf "$work"' EXIT
 
 links="jobs cluster --other-code 2+1 --files 960 --rounds 2"
 uploads="--only put-16m --minio-only --rounds 9 --seconds 2 --jit-seconds 30"
-rates="--only put-1k,put-1m,put-latency,get-1k,get-1m,list --rounds 5 --seconds 1 --jit-seconds 20"
+rates="--only put-1k,put-1m,put-latency,get-1k,get-1m,list --rounds 9 --seconds 1 --jit-seconds 20"
 download="--only download-cold --minio-only --files 1 --rounds 9"
 declare -A commands=(
     [single]="peers single $rates"
@@ -39,23 +38,23 @@ declare -A commands=(
     [photos-default]="photos cluster --code 1+2 --jit-seconds 25"
     [download]="jobs cluster --code 2+1 $download"
     [download-default]="jobs cluster --code 1+2 $download"
-    [jobs-single]="jobs single"
-    [jobs-pool]="jobs pool"
-    [jobs-cluster]="jobs cluster --code 2+1"
-    [jobs-cluster-default]="jobs cluster --code 1+2"
+    [jobs-single]="jobs single --rounds 9"
+    [jobs-pool]="jobs pool --rounds 9"
+    [jobs-cluster]="jobs cluster --code 2+1 --rounds 9"
+    [jobs-cluster-default]="jobs cluster --code 1+2 --rounds 9"
     [links-equal]="$links --large-size 96MiB --links 200 200 200"
     [links-slow]="$links --short-rounds 2 --large-size 48MiB --links 200 200 20" # About ten minutes at this size.
     [idle-single]="idle single"
     [idle-cluster]="idle cluster"
-    [stateless]="scale --only servers --rounds 5 --seconds 2 --jit-seconds 20"
-    [database-cluster]="scale --only pool-writes --size 1KiB --delay 40 --rounds 5 --jit-seconds 20"
+    [stateless]="scale --only servers --rounds 9 --seconds 2 --jit-seconds 20"
+    [database-cluster]="scale --only pool-writes --size 1KiB --delay 40 --rounds 9 --jit-seconds 20"
     [rebuild]="rebuild --small 10000 --large 100000"
-    [keys]="keys"
-    [tiering]="tiering --only speed --tls --objects 1000 --rounds 5"
+    [keys]="keys --sizes 1e6,1e7 --scan-seconds 20"
+    [tiering]="tiering --only speed --tls --objects 1000 --rounds 9"
     [compression]="compression source.tar --rounds 9"
 )
 [[ $# -gt 0 ]] || set -- single cluster uploads-{single,pool,cluster,tls} cluster-default {photos,download}{,-default} \
-    jobs-{single,pool,cluster,cluster-default} links-{equal,slow} idle-{single,cluster} stateless database-cluster rebuild tiering compression
+    jobs-{single,pool,cluster,cluster-default} links-{equal,slow} idle-{single,cluster} stateless database-cluster rebuild keys tiering compression
 for part in "$@"; do
     [[ -n $part && -n ${commands[$part]:-} ]] || { echo "Unknown part '$part'. See --help." >&2; exit 2; }
 done
