@@ -61,19 +61,21 @@ public sealed class ClusterHealthTests
 
     private static async Task EveryNodeScrubsItsReplicasAsync(TestDeployment[] nodes)
     {
+        // A pending repair of an upload would overwrite the damage, and count the shard as missing.
+        await WaitUntilHealthyAsync(nodes[0]);
         foreach (var (index, node) in nodes.Index())
         {
             InProcessCluster.FlipBit(InProcessCluster.BlobFiles(node)[index], offset: 100);
         }
 
+        // Two repairs can race for one shard, so the count may exceed one.
+        const string Repaired = "repaired_replicas_total{reason=\"corrupt\"} ";
         foreach (var node in nodes)
         {
             await TestTimeout.UntilAsync(async () =>
-                (await GetAsync(node, "/metrics")).Contains(
-                    "repaired_replicas_total{reason=\"corrupt\"} 1",
-                    StringComparison.Ordinal
-                )
+                !(await GetAsync(node, "/metrics")).Contains($"{Repaired}0", StringComparison.Ordinal)
             );
+            (await GetAsync(node, "/metrics")).ShouldContain(Repaired);
         }
 
         await WaitUntilHealthyAsync(nodes[0]);
