@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.IO.Pipelines;
 using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Pipeline.Sending;
@@ -47,6 +48,7 @@ internal static class ExpectContinue
     }
 
     /// <summary>Returns the request's body as a <see cref="CancelableBody"/> whose reads <see cref="Guard"/> still sees.</summary>
+    [SuppressMessage("Reliability", "CA2000", Justification = "The stream is returned, and owns nothing.")]
     public static Stream OpenCancelableBody(HttpContext context) =>
         context.Request.Body is WatchedBody watched
             ? watched.MakeCancelable()
