@@ -2,7 +2,7 @@
 # Builds the server like a release, and prints the measurements in docs/reference/performance.md. Takes three to five hours.
 #   docs/measure.sh                 Run all parts.
 #   docs/measure.sh single cluster  Run some of them: single, cluster, uploads-single, uploads-pool, uploads-cluster, uploads-tls,
-#                                   cluster-default, photos, photos-default, download, download-default,
+#                                   cluster-default, photos, photos-default,
 #                                   jobs-single, jobs-pool, jobs-cluster, jobs-cluster-default,
 #                                   links-equal, links-slow, idle-single, idle-cluster,
 #                                   stateless, database-cluster, rebuild, keys, tiering, compression.
@@ -25,7 +25,6 @@ trap 'rm -rf "$work"' EXIT
 links="jobs cluster --other-code 2+1 --files 960 --rounds 2"
 uploads="--only put-16m --minio-only --rounds 9 --seconds 2 --jit-seconds 30"
 rates="--only put-1k,put-1m,put-latency,get-1k,get-1m,list --rounds 9 --seconds 1 --jit-seconds 20"
-download="--only download-cold --minio-only --files 1 --rounds 9"
 declare -A commands=(
     [single]="peers single $rates"
     [cluster]="peers cluster --code 2+1 $rates"
@@ -36,8 +35,6 @@ declare -A commands=(
     [cluster-default]="peers cluster --code 1+2 $uploads"
     [photos]="photos cluster --code 2+1 --jit-seconds 25"
     [photos-default]="photos cluster --code 1+2 --jit-seconds 25"
-    [download]="jobs cluster --code 2+1 $download"
-    [download-default]="jobs cluster --code 1+2 $download"
     [jobs-single]="jobs single --rounds 9"
     [jobs-pool]="jobs pool --rounds 9"
     [jobs-cluster]="jobs cluster --code 2+1 --rounds 9"
@@ -53,7 +50,7 @@ declare -A commands=(
     [tiering]="tiering --only speed --tls --objects 1000 --rounds 9"
     [compression]="compression source.tar --rounds 9"
 )
-[[ $# -gt 0 ]] || set -- single cluster uploads-{single,pool,cluster,tls} cluster-default {photos,download}{,-default} \
+[[ $# -gt 0 ]] || set -- single cluster uploads-{single,pool,cluster,tls} cluster-default photos{,-default} \
     jobs-{single,pool,cluster,cluster-default} links-{equal,slow} idle-{single,cluster} stateless database-cluster rebuild keys tiering compression
 for part in "$@"; do
     [[ -n $part && -n ${commands[$part]:-} ]] || { echo "Unknown part '$part'. See --help." >&2; exit 2; }
