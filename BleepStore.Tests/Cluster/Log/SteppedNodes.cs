@@ -20,7 +20,7 @@ internal sealed class SteppedNodes(int count) : IAsyncDisposable
 
     public MemoryLog Log { get; } = new();
 
-    public FakeTimeProvider Time { get; } = new();
+    public SteppedClock Time { get; } = new();
 
     /// <summary>The position of the last commit that the test appended.</summary>
     public long Position { get; private set; }
